@@ -4,6 +4,7 @@
 
 #include "coordinator/dropped/plan.h"
 #include "coordinator/mirror_guard.h"
+#include "coordinator/rebalance/moves.h"
 #include "coordinator/views.h"
 #include "coordinator/wal/rules.h"
 #include "model/node_paths.h"

@@ -29,17 +29,17 @@ bool is_cross_site(const Request& request, Access access) {
 
 }  // namespace
 
-bool is_secured(const Host& host) {
+bool is_secured(const serve::Host& host) {
   return host.access.requires_login() || host.access.authorizes() ||
          !host.options.get(option::kSslClientAuthListeners).empty();
 }
 
-bool uses_https(const Host& host) {
+bool uses_https(const serve::Host& host) {
   const std::string& mode = host.options.get(option::kHttpTls);
   return mode == "auto" ? !host.options.get(option::kSslEnabledListeners).empty() : mode != "false";
 }
 
-Gate::Gate(const Host& host, async::EventLoop& loop, OriginPolicy origins)
+Gate::Gate(const serve::Host& host, async::EventLoop& loop, OriginPolicy origins)
     : host_(host),
       loop_(loop),
       origins_(std::move(origins)),

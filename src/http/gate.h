@@ -5,20 +5,20 @@
 #include <memory>
 #include <optional>
 
-#include "http/host.h"
 #include "http/origin.h"
 #include "http/router.h"
+#include "serve/host.h"
 
 namespace strom::http {
 
 // Whether any listener of this server restricts who may connect.
-bool is_secured(const Host& host);
-bool uses_https(const Host& host);
+bool is_secured(const serve::Host& host);
+bool uses_https(const serve::Host& host);
 
 class Gate {
  public:
   // `host` and `loop` outlive the gate.
-  Gate(const Host& host, async::EventLoop& loop, OriginPolicy origins);
+  Gate(const serve::Host& host, async::EventLoop& loop, OriginPolicy origins);
 
   // The response to a request that is refused. Otherwise sets `request.user`, if the route needs a login.
   async::Task<std::optional<Response>> check(Request& request, Access access);
@@ -30,7 +30,7 @@ class Gate {
   std::optional<Response> accept_token(Request& request, std::string_view token);
   async::Task<std::optional<Response>> log_in(Request& request);
 
-  const Host& host_;
+  const serve::Host& host_;
   async::EventLoop& loop_;
   const OriginPolicy origins_;
   // Null unless the server is secured. A thread of its own keeps password hashing from delaying disk reads.

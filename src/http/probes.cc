@@ -15,7 +15,7 @@ namespace {
 constexpr async::Duration kReadinessTimeout = std::chrono::seconds(3);
 
 // A reason may name directories and addresses, and these routes need no login.
-Response probe_response(const Host& host, const Status& status, std::string_view success) {
+Response probe_response(const serve::Host& host, const Status& status, std::string_view success) {
   if (status.ok()) return json_response({{"status", success}});
   const std::string reason =
       is_secured(host) ? "see the server log or `strom doctor`" : status.error().message;
@@ -24,7 +24,7 @@ Response probe_response(const Host& host, const Status& status, std::string_view
   return response;
 }
 
-Task<Status> check_ready(const Host& host, async::EventLoop& loop, Session& session,
+Task<Status> check_ready(const serve::Host& host, async::EventLoop& loop, Session& session,
                          async::Deadline deadline) {
   STROM_CO_TRY(host.health());
   if (host.membership) STROM_CO_TRY(co_await host.membership(loop));
@@ -34,8 +34,8 @@ Task<Status> check_ready(const Host& host, async::EventLoop& loop, Session& sess
                        *host.tablet_server);
 }
 
-Task<Response> get_ready(const Host& host, async::EventLoop& loop, IsrWait& isr, Result<Millis> isr_limit,
-                         async::StopSource& stop) {
+Task<Response> get_ready(const serve::Host& host, async::EventLoop& loop, IsrWait& isr,
+                         Result<Millis> isr_limit, async::StopSource& stop) {
   if (!isr_limit.ok()) co_return error_response(400, "invalid isr_wait; expected a duration, such as 30min");
   Session session(host, loop, host.login);
   const auto deadline = async::Deadline::after(loop, kReadinessTimeout, &stop);
@@ -47,7 +47,7 @@ Task<Response> get_ready(const Host& host, async::EventLoop& loop, IsrWait& isr,
 
 }  // namespace
 
-void add_probe_routes(Router& router, const Host& host, async::EventLoop& loop) {
+void add_probe_routes(Router& router, const serve::Host& host, async::EventLoop& loop) {
   router.add("GET", "/metrics", Access::kMetrics, [&host](const Request&, async::StopSource&) {
     return async::ready(Response{.content_type = "text/plain; version=0.0.4", .body = host.metrics.render()});
   });

@@ -2,12 +2,12 @@
 // HTTP loop.
 #pragma once
 
-#include "http/host.h"
 #include "http/router.h"
+#include "serve/host.h"
 
 namespace strom::http {
 
 // `host` and `loop` outlive the router's last request.
-void add_probe_routes(Router& router, const Host& host, async::EventLoop& loop);
+void add_probe_routes(Router& router, const serve::Host& host, async::EventLoop& loop);
 
 }  // namespace strom::http

@@ -22,7 +22,7 @@ namespace strom::http {
 
 namespace {
 
-OriginPolicy origin_policy(const Host& host, const HostPort& address) {
+OriginPolicy origin_policy(const serve::Host& host, const HostPort& address) {
   std::vector<std::string> names{address.host};
   for (const std::string_view name : split(host.options.get(option::kHttpAllowedHosts), ','))
     names.emplace_back(name);
@@ -55,7 +55,7 @@ void add_asset_routes(Router& router) {
 }
 
 // Null for plain HTTP.
-Result<std::shared_ptr<tls::Context>> https_context(const Host& host) {
+Result<std::shared_ptr<tls::Context>> https_context(const serve::Host& host) {
   if (!uses_https(host)) return std::shared_ptr<tls::Context>();
   if (host.certificate != nullptr) return host.certificate;
   return make_error(ErrorCode::kInvalidConfig,
@@ -64,7 +64,7 @@ Result<std::shared_ptr<tls::Context>> https_context(const Host& host) {
 
 bool is_loopback_listener(const async::Address& address) { return auth::is_loopback_host(address.host); }
 
-void log_registry(const Host& host, const async::Address& address, bool encrypted) {
+void log_registry(const serve::Host& host, const async::Address& address, bool encrypted) {
   log_info("registry", "schema registry started url={}://{}", encrypted ? "https" : "http",
            address.to_string());
   if (const auto found = process::find_strom_lake(host.options.get(option::kLakeExecutable)); !found.ok())
@@ -83,7 +83,7 @@ void log_registry(const Host& host, const async::Address& address, bool encrypte
   }
 }
 
-void log_listener(const Host& host, const async::Address& address, bool encrypted) {
+void log_listener(const serve::Host& host, const async::Address& address, bool encrypted) {
   const std::string url = fmt::format("{}://{}", encrypted ? "https" : "http", address.to_string());
   const bool with_api = host.options.get(option::kHttpApiEnabled);
   log_info("http", "HTTP listener started url={}", url);
@@ -102,7 +102,7 @@ void log_listener(const Host& host, const async::Address& address, bool encrypte
 }
 
 // Query processes live for one statement, so the server deletes what they have cached once it expires.
-async::Task<void> expire_lake_cache(const Host& host, async::TaskScope& scope) {
+async::Task<void> expire_lake_cache(const serve::Host& host, async::TaskScope& scope) {
   process::CacheDirectory cache(process::CacheSettings::of(host.options), host.runtime.clock());
   const auto expire = [&cache] {
     cache.expire();
@@ -115,7 +115,7 @@ async::Task<void> expire_lake_cache(const Host& host, async::TaskScope& scope) {
 }
 
 // Writes wait for replicas and quotas, so they have connections of their own, which never delay a lookup.
-serve::UserConnectionOptions writer_connection_options(const Host& host) {
+serve::UserConnectionOptions writer_connection_options(const serve::Host& host) {
   serve::UserConnectionOptions options = user_connection_options(host);
   options.connection.request_timeout = client::ConnectionOptions().request_timeout;
   return options;
@@ -136,7 +136,7 @@ async::Task<void> shut_down(std::unique_ptr<Server>& server, catalog::Warehouse&
 }  // namespace
 
 struct Service::State {
-  State(Host process, const HostPort& address)
+  State(serve::Host process, const HostPort& address)
       : host(std::move(process)), gate(host, loop, origin_policy(host, address)) {}
 
   void serve(std::unique_ptr<async::Listener> listener, std::shared_ptr<tls::Context> tls) {
@@ -147,7 +147,7 @@ struct Service::State {
     loop.post([this] { server->start(); });
   }
 
-  const Host host;
+  const serve::Host host;
   SystemClock clock;
   async::AsioLoop loop{clock, "strom-http"};
   async::TaskScope background{loop};
@@ -160,7 +160,7 @@ struct Service::State {
   std::unique_ptr<Server> server;
 };
 
-Result<std::unique_ptr<Service>> Service::open(Host host) {
+Result<std::unique_ptr<Service>> Service::open(serve::Host host) {
   const Options& options = host.options;
   const bool is_default = !options.is_set(option::kHttpListen) && host.standalone();
   const OptionalHostPort address =
@@ -193,7 +193,7 @@ Result<std::unique_ptr<Service>> Service::open(Host host) {
   return std::unique_ptr<Service>(new Service(std::move(state)));
 }
 
-Result<std::unique_ptr<Service>> Service::open_registry(Host host) {
+Result<std::unique_ptr<Service>> Service::open_registry(serve::Host host) {
   const OptionalHostPort address = host.options.get(option::kRegistryListen);
   if (!address) return std::unique_ptr<Service>();
   const auto tls = STROM_TRY(https_context(host));

@@ -4,7 +4,7 @@
 
 #include <memory>
 
-#include "http/host.h"
+#include "serve/host.h"
 
 namespace strom::http {
 
@@ -13,9 +13,9 @@ inline constexpr uint16_t kDefaultPort = 9249;
 class Service {
  public:
   // Null if HTTP is disabled, or if the default address is in use. kNetwork if a configured one is.
-  static Result<std::unique_ptr<Service>> open(Host host);
+  static Result<std::unique_ptr<Service>> open(serve::Host host);
   // Opens the listener of the schema registry instead. Null if strom.registry.listen is not set.
-  static Result<std::unique_ptr<Service>> open_registry(Host host);
+  static Result<std::unique_ptr<Service>> open_registry(serve::Host host);
   ~Service();
 
   // The configured host and the bound port; nothing if this listener does not serve the Iceberg catalog.

@@ -18,29 +18,9 @@ namespace {
 // Short, so that a hung server leaves time to try another one.
 constexpr async::Duration kConnectTimeout = std::chrono::seconds(1);
 
-// Only the addresses of this listener are known to be reachable from every server.
-size_t internal_listener(const Host& host) {
-  const Listeners& listeners = host.options.get(option::kBindListeners);
-  const auto found =
-      std::ranges::find(listeners, host.options.get(option::kInternalListenerName), &Listener::name);
-  return found == listeners.end() ? 0 : static_cast<size_t>(found - listeners.begin());
-}
-
-async::Address advertised_address(const Host& host) {
-  const model::Endpoint& endpoint = host.endpoints.at(internal_listener(host));
-  return {endpoint.host, endpoint.port};
-}
-
-async::Address local_address(const Host& host) {
-  const HostPort& bound = host.options.get(option::kBindListeners).at(internal_listener(host)).address;
-  const int port = bound.port != 0 ? bound.port : advertised_address(host).port;
-  if (bound.host == "0.0.0.0") return {"127.0.0.1", port};
-  return {bound.host == "::" ? "::1" : bound.host, port};
-}
-
 // The session is the one that STROM_ACT_AS makes. Without a user, the internal listener decides the
 // principal.
-serve::LocalServer local_server_for(const Host& host, const serve::ClientIdentity& identity) {
+serve::LocalServer local_server_for(const serve::Host& host, const serve::ClientIdentity& identity) {
   if (host.look_up == nullptr || (identity.user.empty() && host.access.authorizes())) return {};
   rpc::ConnectionInfo info{.peer = "this process",
                            .listener = host.options.get(option::kInternalListenerName),
@@ -57,12 +37,7 @@ serve::LocalServer local_server_for(const Host& host, const serve::ClientIdentit
 
 }  // namespace
 
-// The certificate is valid for the advertised name.
-async::Address child_bootstrap_address(const Host& host) {
-  return host.login.uses_tls() ? advertised_address(host) : local_address(host);
-}
-
-rpc::ClientSecurity login_of(const Host& host, const Request& request) {
+rpc::ClientSecurity login_of(const serve::Host& host, const Request& request) {
   rpc::ClientSecurity login = host.login;
   if (request.user == nullptr) return login;
   login.act_as = request.user->principal_name;
@@ -74,7 +49,7 @@ rpc::ClientSecurity login_of(const Host& host, const Request& request) {
 // Behind a container's port mapping, a server cannot reach the former.
 class LocalRuntime final : public async::Runtime, public async::Network {
  public:
-  explicit LocalRuntime(const Host& host) : host_(host) {}
+  explicit LocalRuntime(const serve::Host& host) : host_(host) {}
 
   Result<std::unique_ptr<async::Listener>> listen(async::EventLoop& loop,
                                                   const async::Address& address) override {
@@ -82,7 +57,7 @@ class LocalRuntime final : public async::Runtime, public async::Network {
   }
   Task<Result<std::unique_ptr<async::Connection>>> connect(async::EventLoop& loop, async::Address address,
                                                            Deadline deadline) override {
-    if (address == advertised_address(host_)) address = local_address(host_);
+    if (address == host_.advertised_address()) address = host_.local_address();
     return host_.runtime.network().connect(loop, std::move(address), deadline);
   }
 
@@ -99,13 +74,13 @@ class LocalRuntime final : public async::Runtime, public async::Network {
   uint64_t random() override { return host_.runtime.random(); }
 
  private:
-  const Host& host_;
+  const serve::Host& host_;
 };
 
-serve::UserConnectionOptions user_connection_options(const Host& host) {
+serve::UserConnectionOptions user_connection_options(const serve::Host& host) {
   // An attempt may wait for a quota or for replicas, so it has more time than one of a Session.
   return {.runtime = std::make_shared<LocalRuntime>(host),
-          .connection = {.servers = {advertised_address(host)},
+          .connection = {.servers = {host.advertised_address()},
                          .software_version = host.version,
                          .connect_timeout = kConnectTimeout,
                          .request_timeout = std::chrono::seconds(5),
@@ -119,13 +94,13 @@ serve::ClientIdentity identity_of(const Request& request) {
   return {.user = request.user->principal_name, .host = request.peer};
 }
 
-Session::Session(const Host& host, async::EventLoop& loop, rpc::ClientSecurity login,
+Session::Session(const serve::Host& host, async::EventLoop& loop, rpc::ClientSecurity login,
                  async::Duration attempt_timeout)
     : loop_(loop),
       version_(host.version),
       login_(std::move(login)),
       attempt_timeout_(attempt_timeout),
-      own_(advertised_address(host)),
+      own_(host.advertised_address()),
       runtime_(std::make_unique<LocalRuntime>(host)),
       channels_(*runtime_, loop,
                 {.channel = {.software_version = version_, .security = login_},

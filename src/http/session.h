@@ -8,16 +8,13 @@
 
 #include "client/call.h"
 #include "client/connection.h"
-#include "http/host.h"
 #include "http/message.h"
+#include "serve/host.h"
 
 namespace strom::http {
 
-// Where a child process reaches the internal listener of this one.
-async::Address child_bootstrap_address(const Host& host);
-
 // For the internal listener: the server's own login, reduced to the rights of the request's user.
-rpc::ClientSecurity login_of(const Host& host, const Request& request);
+rpc::ClientSecurity login_of(const serve::Host& host, const Request& request);
 
 class LocalRuntime;
 
@@ -27,7 +24,7 @@ class Session {
   static constexpr async::Duration kAttemptTimeout = std::chrono::seconds(2);
 
   // Connects on first use. `host` outlives the session.
-  Session(const Host& host, async::EventLoop& loop, rpc::ClientSecurity login,
+  Session(const serve::Host& host, async::EventLoop& loop, rpc::ClientSecurity login,
           async::Duration attempt_timeout = kAttemptTimeout);
   // After close().
   ~Session();

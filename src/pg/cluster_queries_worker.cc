@@ -1,9 +1,9 @@
 // The half of ClusterQueries that talks to query workers, as pgwire/worker_request.h describes.
 #include "async/join.h"
 #include "base/strings.h"
-#include "http/worker_request.h"
 #include "pg/cluster_queries.h"
 #include "pgwire/worker_request.h"
+#include "serve/worker_request.h"
 
 namespace strom::pg {
 
@@ -138,7 +138,7 @@ void queue_explanation(Portal& portal) {
 
 Task<Failure> ClusterQueries::submit(const Statement& statement, const Portal* portal, const QueryCall& call,
                                      std::optional<serve::WorkerQuery>& query) {
-  const http::Host& host = port_.host;
+  const serve::Host& host = port_.host;
   if (!host.options.get(option::kPostgresSqlEnabled)) {
     pgwire::Diagnostic refusal =
         diagnostic(sqlstate::kNotSupported,
@@ -151,7 +151,7 @@ Task<Failure> ClusterQueries::submit(const Statement& statement, const Portal* p
     login.act_as = user_->principal_name;
     login.act_as_address = call.stream.peer();
   }
-  Result<serve::WorkerRequest> request = co_await http::worker_request(host, port_.loop, std::move(login));
+  Result<serve::WorkerRequest> request = co_await serve::worker_request(host, port_.loop, std::move(login));
   if (!request.ok()) co_return query_failure(request.error(), call);
   const Settings& settings = *call.settings;
   request->format = "postgres";

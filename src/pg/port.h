@@ -3,15 +3,15 @@
 
 #include <memory>
 
-#include "http/host.h"
 #include "pg/memory.h"
 #include "pg/metrics.h"
+#include "serve/host.h"
 #include "serve/user_connections.h"
 
 namespace strom::pg {
 
 struct Port {
-  const http::Host& host;
+  const serve::Host& host;
   async::EventLoop& loop;
   std::shared_ptr<tls::Context> tls;  // With it, sessions must use TLS.
   bool requires_login = false;

@@ -13,7 +13,7 @@ namespace strom::pg {
 namespace {
 
 // Returns null for plaintext.
-Result<std::shared_ptr<tls::Context>> port_certificate(const http::Host& host) {
+Result<std::shared_ptr<tls::Context>> port_certificate(const serve::Host& host) {
   const std::string& mode = host.options.get(option::kPostgresTls);
   const bool uses_tls =
       mode == "auto" ? !host.options.get(option::kSslEnabledListeners).empty() : mode != "false";
@@ -49,7 +49,7 @@ async::Task<void> close_port(std::unique_ptr<Listener>& listener, serve::UserCon
 }  // namespace
 
 struct Service::State {
-  State(http::Host process, std::shared_ptr<tls::Context> certificate)
+  State(serve::Host process, std::shared_ptr<tls::Context> certificate)
       : host(std::move(process)),
         port{.host = host,
              .loop = loop,
@@ -62,7 +62,7 @@ struct Service::State {
     async::run_blocking(loop, [this] { return close_port(listener, users); });
   }
 
-  const http::Host host;
+  const serve::Host host;
   SystemClock clock;
   async::AsioLoop loop{clock, "strom-postgres"};
   serve::UserConnections users{loop, http::user_connection_options(host)};
@@ -70,7 +70,7 @@ struct Service::State {
   std::unique_ptr<Listener> listener;
 };
 
-Result<std::unique_ptr<Service>> Service::open(const http::Host& host) {
+Result<std::unique_ptr<Service>> Service::open(const serve::Host& host) {
   const OptionalHostPort address = host.options.get(option::kPostgresListen);
   if (!address) return std::unique_ptr<Service>();
   auto certificate = STROM_TRY(port_certificate(host));

@@ -4,14 +4,14 @@
 
 #include <memory>
 
-#include "http/host.h"
+#include "serve/host.h"
 
 namespace strom::pg {
 
 class Service {
  public:
   // Returns null if strom.postgres.listen is not set, and kNetwork if its address is in use.
-  static Result<std::unique_ptr<Service>> open(const http::Host& host);
+  static Result<std::unique_ptr<Service>> open(const serve::Host& host);
   // Cancels the running statements, and ends all sessions.
   ~Service();
 

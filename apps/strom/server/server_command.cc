@@ -165,34 +165,34 @@ Result<ClientPorts> open_ports(server::Roles roles, const server::Server& server
                                server::CatalogListener& listener) {
   const model::ServerId id(options.get(option::kTabletServerId));
   const server::ServerFacts& facts = server.services().facts();
-  const http::Host host{.runtime = server.services().runtime(),
-                        .options = options,
-                        .metrics = metrics,
-                        .access = *facts.access,
-                        .login = server::own_login(facts),
-                        .certificate = facts.tls->http_context(),
-                        .version = STROM_VERSION,
-                        .coordinator = roles.coordinator,
-                        .tablet_server = roles.tablet_server ? std::optional(id) : std::nullopt,
-                        .endpoints = server.endpoints(),
-                        .memory_bytes = limits.memory_bytes,
-                        .health = [&server] { return server.health(); },
-                        .current_options =
-                            [&server](async::EventLoop& loop) {
-                              return server.services().home_from(loop, [](server::Home& home) {
-                                return Result<Options>(home.options->current());
-                              });
-                            },
-                        .membership = [&server](async::EventLoop& loop) { return server.check_ready(loop); },
-                        .iceberg_site = std::bind_front(iceberg_site, std::cref(facts)),
-                        .report_sts = std::bind_front(&server::CatalogListener::set_sts_status, &listener),
-                        .metadata_version = roles.tablet_server ? metadata_version(facts) : nullptr,
-                        .activities = facts.activities,
-                        .workers = std::make_shared<serve::WorkerPool>(serve::WorkerPoolOptions::of(
-                            options, limits.memory_bytes, metrics, facts.activities)),
-                        .load_upload = run_embedded_upload,
-                        .look_up = roles.tablet_server ? std::bind_front(&server::Server::look_up, &server)
-                                                       : decltype(http::Host::look_up)()};
+  const serve::Host host{.runtime = server.services().runtime(),
+                         .options = options,
+                         .metrics = metrics,
+                         .access = *facts.access,
+                         .login = server::own_login(facts),
+                         .certificate = facts.tls->http_context(),
+                         .version = STROM_VERSION,
+                         .coordinator = roles.coordinator,
+                         .tablet_server = roles.tablet_server ? std::optional(id) : std::nullopt,
+                         .endpoints = server.endpoints(),
+                         .memory_bytes = limits.memory_bytes,
+                         .health = [&server] { return server.health(); },
+                         .current_options =
+                             [&server](async::EventLoop& loop) {
+                               return server.services().home_from(loop, [](server::Home& home) {
+                                 return Result<Options>(home.options->current());
+                               });
+                             },
+                         .membership = [&server](async::EventLoop& loop) { return server.check_ready(loop); },
+                         .iceberg_site = std::bind_front(iceberg_site, std::cref(facts)),
+                         .report_sts = std::bind_front(&server::CatalogListener::set_sts_status, &listener),
+                         .metadata_version = roles.tablet_server ? metadata_version(facts) : nullptr,
+                         .activities = facts.activities,
+                         .workers = std::make_shared<serve::WorkerPool>(serve::WorkerPoolOptions::of(
+                             options, limits.memory_bytes, metrics, facts.activities)),
+                         .load_upload = run_embedded_upload,
+                         .look_up = roles.tablet_server ? std::bind_front(&server::Server::look_up, &server)
+                                                        : decltype(serve::Host::look_up)()};
   ClientPorts ports;
   ports.registry = STROM_TRY(http::Service::open_registry(host));
   ports.http = STROM_TRY(http::Service::open(host));

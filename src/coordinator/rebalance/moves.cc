@@ -107,4 +107,15 @@ void Moves::finish() {
   for (auto& [server, stop] : stops_) plan_.sends.push_back(std::move(stop));
 }
 
+Plan plan_return_buckets(const State& state, const ReturnBuckets& event) {
+  Plan plan{.in_parts = true};
+  Moves moves(state, 1, plan);
+  state.each_bucket([&](const BucketPlace& place, const TableBucket& bucket) {
+    if (returns_home(state, place, bucket, event))
+      moves.hand_over(place, bucket, place.bucket->leadership.wal.home);
+  });
+  moves.finish();
+  return plan;
+}
+
 }  // namespace strom::coordinator

@@ -13,6 +13,9 @@ namespace strom::coordinator {
 void write_assignment(const State& state, const DeletionKey& key, const model::BucketAssignments& changed,
                       Plan& plan);
 
+// Hands diskless buckets back to their homes.
+Plan plan_return_buckets(const State& state, const ReturnBuckets& event);
+
 class Moves {
  public:
   // What is decided goes into `plan`. Both outlive it. Each bucket once.

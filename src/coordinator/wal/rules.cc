@@ -2,7 +2,6 @@
 
 #include "base/contains.h"
 #include "coordinator/leader_rack.h"
-#include "coordinator/rebalance/moves.h"
 #include "model/names.h"
 
 namespace strom::coordinator {
@@ -86,17 +85,6 @@ bool returns_home(const State& state, const BucketPlace& place, const TableBucke
     return false;
   const std::string_view rack = leader_rack_of(*place.table);
   return rack.empty() || state.servers.at(home).rack == rack;
-}
-
-Plan plan_return_buckets(const State& state, const ReturnBuckets& event) {
-  Plan plan{.in_parts = true};
-  Moves moves(state, 1, plan);
-  state.each_bucket([&](const BucketPlace& place, const TableBucket& bucket) {
-    if (returns_home(state, place, bucket, event))
-      moves.hand_over(place, bucket, place.bucket->leadership.wal.home);
-  });
-  moves.finish();
-  return plan;
 }
 
 }  // namespace strom::coordinator

@@ -26,8 +26,7 @@ inline bool awaits_recovery(const TableState& table, const LeaderAndIsr& state) 
 void consolidate_tail(const BucketPlace& place, const TableBucket& bucket, model::Offset end, Plan& plan);
 
 Plan plan_attach_spans(const State& state, const AttachSpans& event);
-Plan plan_return_buckets(const State& state, const ReturnBuckets& event);
-// Whether that event would move the bucket.
+// Whether the event would move the bucket.
 bool returns_home(const State& state, const BucketPlace& place, const TableBucket& bucket,
                   const ReturnBuckets& event);
 

@@ -33,7 +33,7 @@ struct Page {
 
 // An invalid parameter fails with kInvalidConfig, which becomes status 400.
 struct ApiCall {
-  const Host& host;
+  const serve::Host& host;
   const Request& request;
   Session& session;
   async::Deadline deadline;

@@ -178,7 +178,7 @@ Json metadata_store_json(const proto::GetClusterStatusResponse& cluster) {
           {"members", std::move(members)}};
 }
 
-Json sql_limits_json(const Host& host) {
+Json sql_limits_json(const serve::Host& host) {
   return {{"enabled", sql_executable(host).ok()},
           {"write", host.options.get(option::kHttpSqlWrite)},
           {"max_rows", host.options.get(option::kHttpSqlMaxRows)},
@@ -221,7 +221,7 @@ ApiTask get_cluster(ApiCall& call) {
   Json servers = Json::array();
   for (const proto::PbClusterServer& server : cluster.servers()) servers.push_back(server_json(server));
 
-  const Host& host = call.host;
+  const serve::Host& host = call.host;
   const Json coordinator = {{"address", address_text(cluster.coordinator())}};
   co_return Json{{"standalone", host.standalone()},
                  {"version", host.version},

@@ -9,8 +9,8 @@
 #include "async/wait_list.h"
 #include "async/worker.h"
 #include "http/api/json.h"
-#include "http/host.h"
 #include "http/message.h"
+#include "serve/host.h"
 #include "serve/user_connections.h"
 
 namespace strom::http {
@@ -21,7 +21,7 @@ class EmbeddedLoads {
   static constexpr size_t kMaxThreads = 16;
 
   // All arguments outlive it.
-  EmbeddedLoads(const Host& host, async::EventLoop& loop, serve::UserConnections& users)
+  EmbeddedLoads(const serve::Host& host, async::EventLoop& loop, serve::UserConnections& users)
       : host_(host), users_(users), freed_(loop) {}
 
   struct Load {
@@ -37,7 +37,7 @@ class EmbeddedLoads {
  private:
   async::Task<std::unique_ptr<async::Worker>> take_thread(async::Deadline deadline);
 
-  const Host& host_;
+  const serve::Host& host_;
   serve::UserConnections& users_;
   std::vector<std::unique_ptr<async::Worker>> idle_;
   size_t threads_ = 0;

@@ -138,7 +138,7 @@ class ApiRunner {
     size_t running = kMaxRunningCalls;
   };
 
-  ApiRunner(const Host& host, async::EventLoop& loop, Limits limits)
+  ApiRunner(const serve::Host& host, async::EventLoop& loop, Limits limits)
       : host_(host), limits_(limits), finished_(loop) {}
 
   async::Task<Response> run(const ApiRoute& route, const Request& request, async::StopSource& stop) {
@@ -166,7 +166,7 @@ class ApiRunner {
   }
 
  private:
-  const Host& host_;
+  const serve::Host& host_;
   const Limits limits_;
   size_t running_ = 0;
   async::WaitList finished_;
@@ -174,7 +174,8 @@ class ApiRunner {
 
 }  // namespace
 
-void add_api_routes(Router& router, const Host& host, async::EventLoop& loop, serve::UserConnections& users) {
+void add_api_routes(Router& router, const serve::Host& host, async::EventLoop& loop,
+                    serve::UserConnections& users) {
   const auto add_all = [&](std::span<const ApiRoute> routes, ApiRunner::Limits limits) {
     const auto runner = std::make_shared<ApiRunner>(host, loop, limits);
     for (const ApiRoute& route : routes) {

@@ -12,7 +12,8 @@ class UserConnections;
 namespace strom::http {
 
 // The references outlive the router's last request.
-void add_api_routes(Router& router, const Host& host, async::EventLoop& loop, serve::UserConnections& users);
+void add_api_routes(Router& router, const serve::Host& host, async::EventLoop& loop,
+                    serve::UserConnections& users);
 
 using ApiTask = async::Task<Result<Json>>;
 

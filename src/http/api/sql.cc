@@ -2,9 +2,9 @@
 
 #include "http/api/call.h"
 #include "http/api/key_sql.h"
-#include "http/worker_request.h"
 #include "json/object.h"
 #include "process/executable.h"
+#include "serve/worker_request.h"
 
 namespace strom::http {
 
@@ -44,7 +44,7 @@ Response query_response(Json result, async::Duration elapsed, const std::string&
 
 }  // namespace
 
-Result<std::string> sql_executable(const Host& host) {
+Result<std::string> sql_executable(const serve::Host& host) {
   if (!host.options.get(option::kHttpSqlEnabled))
     return make_error(ErrorCode::kInvalidConfig, "SQL queries are disabled by strom.http.sql.enabled");
   return process::find_strom_lake(host.options.get(option::kLakeExecutable));
@@ -53,7 +53,7 @@ Result<std::string> sql_executable(const Host& host) {
 async::Task<Response> SqlRunner::run_in_worker(const Request& request, std::string sql, std::string notice,
                                                async::StopSource& stop) {
   const async::Instant start = loop_.now();
-  auto work = co_await worker_request(host_, loop_, login_of(host_, request));
+  auto work = co_await serve::worker_request(host_, loop_, login_of(host_, request));
   if (!work.ok()) co_return error_response(503, work.error().message);
   const Millis timeout = host_.options.get(option::kHttpSqlTimeout);
   const bool write = host_.options.get(option::kHttpSqlWrite);
@@ -95,6 +95,24 @@ async::Task<Response> SqlRunner::run(const Request& request, async::StopSource& 
   if (!rows.ok()) co_return error_response(status_of_query_error(rows.error()), rows.error().message);
   if (!rows->is_null()) co_return query_response(*std::move(rows), loop_.now() - start);
   co_return co_await run_in_worker(request, std::move(sql), keyed.explanation(), stop);
+}
+
+int status_of_query_error(const Error& error) {
+  switch (error.code) {
+    case serve::kQueryInterrupted:
+      return 504;
+    case serve::kQueryFailed:
+    case serve::kQueryLoginFailed:
+      return 503;
+    case serve::kQueryDenied:
+      return 403;
+    case serve::kQueryBusy:
+      return 429;
+    case serve::kQueryWorkerDied:
+      return 500;
+    default:
+      return 400;
+  }
 }
 
 }  // namespace strom::http

@@ -5,18 +5,18 @@
 #include <string>
 
 #include "async/task.h"
-#include "http/host.h"
 #include "http/message.h"
+#include "serve/host.h"
 #include "serve/user_connections.h"
 
 namespace strom::http {
 
 // The path of strom-lake, or why queries are not available.
-Result<std::string> sql_executable(const Host& host);
+Result<std::string> sql_executable(const serve::Host& host);
 
 class SqlRunner {
  public:
-  SqlRunner(const Host& host, async::EventLoop& loop, serve::UserConnections& users)
+  SqlRunner(const serve::Host& host, async::EventLoop& loop, serve::UserConnections& users)
       : host_(host), loop_(loop), users_(users) {}
 
   // `stop` ends the query.
@@ -26,9 +26,12 @@ class SqlRunner {
   async::Task<Response> run_in_worker(const Request& request, std::string sql, std::string notice,
                                       async::StopSource& stop);
 
-  const Host& host_;
+  const serve::Host& host_;
   async::EventLoop& loop_;
   serve::UserConnections& users_;
 };
+
+// Returns the HTTP status for an error of WorkerQuery::next().
+int status_of_query_error(const Error& error);
 
 }  // namespace strom::http

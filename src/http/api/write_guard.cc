@@ -16,7 +16,7 @@ bool needs_preflight(std::string_view type) {
 
 }  // namespace
 
-std::optional<Response> refuse_write(const Host& host, const Request& request) {
+std::optional<Response> refuse_write(const serve::Host& host, const Request& request) {
   STROM_CHECK(request.method != "GET" && request.method != "HEAD", "a link could trigger this write");
   if (!host.options.get(option::kHttpWrites))
     return error_response(403, "the HTTP API is read-only; start the server with strom.http.writes=true");

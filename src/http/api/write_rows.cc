@@ -7,12 +7,12 @@
 #include "base/logging.h"
 #include "http/api/call.h"
 #include "http/api/embedded_loads.h"
+#include "http/api/parameters.h"
 #include "http/api/preconditions.h"
 #include "http/api/spool_file.h"
 #include "http/api/upload_options.h"
 #include "http/api/write_guard.h"
 #include "http/upload.h"
-#include "http/v2/parameters.h"
 #include "model/writer_ranges.h"
 #include "process/capture.h"
 #include "process/memory_shares.h"
@@ -58,7 +58,7 @@ Response upload_refusal(const Error& error) {
   return error_response(admin::http_status(error.code, admin::kUploadBody), error.message);
 }
 
-Status check_upload_size(const Host& host, uint64_t bytes) {
+Status check_upload_size(const serve::Host& host, uint64_t bytes) {
   const auto limit = static_cast<uint64_t>(host.options.get(option::kHttpWritesMaxBodySize).bytes);
   if (bytes <= limit) return {};
   return make_error(ErrorCode::kRecordTooLarge,
@@ -66,7 +66,7 @@ Status check_upload_size(const Host& host, uint64_t bytes) {
                     limit);
 }
 
-Result<UploadCall> admit_upload(const Host& host, const UploadRoute& route, const Request& request) {
+Result<UploadCall> admit_upload(const serve::Host& host, const UploadRoute& route, const Request& request) {
   std::string table;
   std::vector<std::string> condition;
   if (route.action != UploadAction::kPreview) {
@@ -93,7 +93,7 @@ Result<UploadCall> admit_upload(const Host& host, const UploadRoute& route, cons
 }
 
 // apps/cli/upload/upload_job.h describes the members.
-std::string loader_input(const Host& host, const UploadCall& call) {
+std::string loader_input(const serve::Host& host, const UploadCall& call) {
   model::Properties properties;
   rpc::put_login(login_of(host, call.request), properties);
   Json login = Json::object();
@@ -107,7 +107,7 @@ std::string loader_input(const Host& host, const UploadCall& call) {
               {"file_name", call.options.file_name},
               {"key", call.options.idempotency_key},
               {"check_first", call.route.version2},
-              {"server", child_bootstrap_address(host).to_string()},
+              {"server", host.child_bootstrap_address().to_string()},
               {"login", std::move(login)},
               {"parent", ::getpid()},
               {"memory_bytes", std::max(memory.operator_bytes + memory.scan_bytes, kMinLoaderMemoryBytes)}})
@@ -138,7 +138,7 @@ int outcome_status(const Json& body) {
 
 class UploadRunner {
  public:
-  UploadRunner(const Host& host, async::EventLoop& loop, serve::UserConnections& writers)
+  UploadRunner(const serve::Host& host, async::EventLoop& loop, serve::UserConnections& writers)
       : host_(host), loop_(loop), embedded_(host, loop, writers), finished_(loop) {}
 
   Task<Response> run(const UploadRoute& route, const Request& request, async::StopSource& stop) {
@@ -245,7 +245,7 @@ class UploadRunner {
     return response;
   }
 
-  const Host& host_;
+  const serve::Host& host_;
   async::EventLoop& loop_;
   EmbeddedLoads embedded_;
   int32_t running_ = 0;
@@ -255,7 +255,7 @@ class UploadRunner {
 
 }  // namespace
 
-void add_write_routes(Router& router, const Host& host, async::EventLoop& loop,
+void add_write_routes(Router& router, const serve::Host& host, async::EventLoop& loop,
                       serve::UserConnections& writers) {
   const auto runner = std::make_shared<UploadRunner>(host, loop, writers);
   for (const UploadRoute& route : kUploadRoutes) {

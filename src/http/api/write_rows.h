@@ -4,14 +4,14 @@
 // Written down in docs/reference/http-api.md.
 #pragma once
 
-#include "http/host.h"
 #include "http/router.h"
+#include "serve/host.h"
 #include "serve/user_connections.h"
 
 namespace strom::http {
 
 // Adds those of both versions. The arguments outlive the router's last request.
-void add_write_routes(Router& router, const Host& host, async::EventLoop& loop,
+void add_write_routes(Router& router, const serve::Host& host, async::EventLoop& loop,
                       serve::UserConnections& writers);
 
 }  // namespace strom::http

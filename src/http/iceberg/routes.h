@@ -9,7 +9,7 @@ namespace strom::http::iceberg {
 
 // All of them outlive the router's last request.
 struct Context {
-  const Host& host;
+  const serve::Host& host;
   async::EventLoop& loop;
   Gate& gate;
   catalog::Warehouse& warehouse;

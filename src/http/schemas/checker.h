@@ -4,15 +4,15 @@
 
 #include <map>
 
-#include "http/host.h"
 #include "http/schemas/slots.h"
+#include "serve/host.h"
 
 namespace strom::http::schemas {
 
 class Checker {
  public:
   // Both outlive it.
-  Checker(const Host& host, async::EventLoop& loop)
+  Checker(const serve::Host& host, async::EventLoop& loop)
       : host_(host), loop_(loop), children_(loop, kMaxChildren) {}
 
   // Returns the child's output, which depends only on `input`.
@@ -23,7 +23,7 @@ class Checker {
 
   async::Task<Result<std::string>> run_child(std::string input, async::Deadline deadline);
 
-  const Host& host_;
+  const serve::Host& host_;
   async::EventLoop& loop_;
   Slots children_;
   // By the hash of the input. Every producer that starts registers the same schema again.

@@ -123,7 +123,7 @@ Reply run_handler(const Route& route, Call& call) {
 
 class Runner {
  public:
-  Runner(const Host& host, async::EventLoop& loop)
+  Runner(const serve::Host& host, async::EventLoop& loop)
       : host_(host),
         loop_(loop),
         checker_(host, loop),
@@ -155,7 +155,7 @@ class Runner {
     co_return reply;
   }
 
-  const Host& host_;
+  const serve::Host& host_;
   async::EventLoop& loop_;
   Checker checker_;
   Slots running_;
@@ -164,7 +164,7 @@ class Runner {
 
 }  // namespace
 
-void add_routes(Router& router, const Host& host, async::EventLoop& loop) {
+void add_routes(Router& router, const serve::Host& host, async::EventLoop& loop) {
   router.restate_refusals(restate_refusal);
   const auto runner = std::make_shared<Runner>(host, loop);
   for (const Route& route : kRoutes) {

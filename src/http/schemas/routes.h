@@ -2,12 +2,12 @@
 // loop.
 #pragma once
 
-#include "http/host.h"
 #include "http/router.h"
+#include "serve/host.h"
 
 namespace strom::http::schemas {
 
 // `router` is the registry's own. `host` and `loop` outlive it.
-void add_routes(Router& router, const Host& host, async::EventLoop& loop);
+void add_routes(Router& router, const serve::Host& host, async::EventLoop& loop);
 
 }  // namespace strom::http::schemas

@@ -3,7 +3,7 @@
 #include "admin/http_status.h"
 #include "auth/access_control.h"
 #include "base/display_text.h"
-#include "http/v2/parameters.h"
+#include "http/api/parameters.h"
 
 namespace strom::http {
 
@@ -76,7 +76,8 @@ void append_row_object(std::string& out, text::TypedJson& json, const format::Ro
   out += '}';
 }
 
-void add_v2_routes(Router& router, const Host& host, async::EventLoop& loop, serve::UserConnections& users) {
+void add_v2_routes(Router& router, const serve::Host& host, async::EventLoop& loop,
+                   serve::UserConnections& users) {
   const std::shared_ptr<V2Context> context(new V2Context{host, loop, users});
   for (const V2Route& route : kV2Routes) {
     router.add(std::string(route.method), route.pattern, Access::kApi,

@@ -4,19 +4,20 @@
 #pragma once
 
 #include "async/wait_list.h"
-#include "http/host.h"
 #include "http/router.h"
+#include "serve/host.h"
 #include "serve/user_connections.h"
 #include "text/typed_json.h"
 
 namespace strom::http {
 
 // The arguments outlive the router's last request.
-void add_v2_routes(Router& router, const Host& host, async::EventLoop& loop, serve::UserConnections& users);
+void add_v2_routes(Router& router, const serve::Host& host, async::EventLoop& loop,
+                   serve::UserConnections& users);
 
 // What all requests share.
 struct V2Context {
-  const Host& host;
+  const serve::Host& host;
   async::EventLoop& loop;
   serve::UserConnections& users;
   async::WaitList log_read_ended{loop};

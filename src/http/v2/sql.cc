@@ -5,14 +5,14 @@
 #include "base/display_text.h"
 #include "format/arrow/ipc_stream.h"
 #include "format/arrow/writer.h"
+#include "http/api/parameters.h"
 #include "http/session.h"
 #include "http/user_connections.h"
-#include "http/v2/parameters.h"
 #include "http/v2/result_stream.h"
 #include "http/v2/routes.h"
-#include "http/worker_request.h"
 #include "json/object.h"
 #include "serve/key_query.h"
+#include "serve/worker_request.h"
 #include "text/json_parameter.h"
 
 namespace strom::http {
@@ -200,7 +200,7 @@ async::Task<Response> relay_result(V2Call& call, serve::WorkerQuery& query, Resu
 }  // namespace
 
 V2Task run_sql(V2Call& call) {
-  const Host& host = call.context.host;
+  const serve::Host& host = call.context.host;
   if (!host.options.get(option::kHttpSqlEnabled))
     co_return error_response(403, "SQL queries are disabled by strom.http.sql.enabled");
   const V2Statement statement = STROM_CO_TRY(parse_statement(call.request));
@@ -212,7 +212,7 @@ V2Task run_sql(V2Call& call) {
 
   if (const auto executable = sql_executable(host); !executable.ok())
     co_return error_response(403, executable.error().message);
-  auto request = co_await worker_request(host, call.context.loop, login_of(host, call.request));
+  auto request = co_await serve::worker_request(host, call.context.loop, login_of(host, call.request));
   if (!request.ok()) co_return error_response(503, request.error().message);
   const bool may_write = host.options.get(option::kHttpSqlWrite);
   request->sql = statement.sql;

@@ -13,10 +13,4 @@ namespace strom::sql {
 std::unique_ptr<StatementHook> make_view_hook(StatementContext& context, DuckdbSession& session,
                                               std::unique_ptr<StatementHook> next);
 
-// Frees the name for a new table. A view that the session has stored becomes temporary, and any other one is
-// an error.
-Status make_room_for_table(SqlCatalog& catalog, const model::TablePath& path);
-// Drops the views that the session has stored in a database without tables, which is about to be dropped.
-void make_room_for_drop(SqlCatalog& catalog, const std::string& database);
-
 }  // namespace strom::sql

@@ -7,13 +7,13 @@
 
 #include "base/display_text.h"
 #include "model/mirror.h"
-#include "sql/views/view_statements.h"
 #include "sql/write/index_statements.h"
 #include "sql/write/overwrite.h"
 #include "sql/write/removals.h"
 #include "sql/write/row_statements.h"
 #include "sql/write/schema_statements.h"
 #include "sql/write/show_create.h"
+#include "sql/write/view_names.h"
 #include "sql/write/write_target.h"
 
 namespace strom::sql {

@@ -2,18 +2,15 @@
 #pragma once
 
 #include "async/task.h"
-#include "http/host.h"
+#include "serve/host.h"
 #include "serve/workers/pool.h"
 
-namespace strom::http {
+namespace strom::serve {
 
 // Returns a read-only request with this server's address, its current lake settings and the login, which is
 // Host::login with the user's `act_as` and `act_as_address`. Call it for each statement, and then set the SQL
 // text, the format and the time limit.
-async::Task<Result<serve::WorkerRequest>> worker_request(const Host& host, async::EventLoop& loop,
-                                                         rpc::ClientSecurity login);
+async::Task<Result<WorkerRequest>> worker_request(const Host& host, async::EventLoop& loop,
+                                                  rpc::ClientSecurity login);
 
-// The HTTP status for an error of WorkerQuery::next().
-int status_of_query_error(const Error& error);
-
-}  // namespace strom::http
+}  // namespace strom::serve

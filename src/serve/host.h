@@ -1,4 +1,4 @@
-// Host: what the HTTP service knows about the server process that it runs in. Any thread.
+// Host: what the HTTP and PostgreSQL listeners know about the server process that they run in. Any thread.
 #pragma once
 
 #include <functional>
@@ -28,12 +28,10 @@ class AccessControl;
 }  // namespace strom::auth
 
 namespace strom::serve {
+
 class WorkerPool;
-}  // namespace strom::serve
 
-namespace strom::http {
-
-// The references outlive the service.
+// The references outlive the listeners.
 struct Host {
   async::Runtime& runtime;
   const Options& options;
@@ -59,8 +57,8 @@ struct Host {
   // coordinator.
   std::function<uint64_t()> metadata_version = nullptr;
   std::shared_ptr<rpc::Activities> activities = nullptr;
-  // Runs the general queries of every listener; see http/worker_request.h.
-  std::shared_ptr<serve::WorkerPool> workers = nullptr;
+  // Runs the general queries of every listener; see serve/worker_request.h.
+  std::shared_ptr<WorkerPool> workers = nullptr;
   // Loads a small upload on the calling thread, and blocks. Returns the body of the response, or nothing if
   // the file needs a child process.
   std::function<std::optional<std::string>(const admin::EmbeddedUpload&)> load_upload = nullptr;
@@ -70,6 +68,14 @@ struct Host {
       look_up = nullptr;
 
   bool standalone() const { return coordinator && tablet_server; }
+  // These are addresses of the internal listener, the only one that is known to be reachable from every
+  // server.
+  async::Address advertised_address() const;
+  async::Address local_address() const;
+  // Returns the one at which a child process reaches it. The certificate is valid for the advertised name.
+  async::Address child_bootstrap_address() const {
+    return login.uses_tls() ? advertised_address() : local_address();
+  }
 };
 
-}  // namespace strom::http
+}  // namespace strom::serve

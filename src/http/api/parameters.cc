@@ -1,4 +1,4 @@
-#include "http/v2/parameters.h"
+#include "http/api/parameters.h"
 
 #include <fmt/ranges.h>
 
