@@ -45,6 +45,6 @@ block()
   add_library(AWS::aws-c-auth INTERFACE IMPORTED)
   target_include_directories(AWS::aws-c-auth INTERFACE ${includes})
   target_link_libraries(AWS::aws-c-auth INTERFACE ${archives} OpenSSL::Crypto Threads::Threads ${CMAKE_DL_LIBS} m)
-  target_link_options(AWS::aws-c-auth INTERFACE LINKER:--wrap=X509_STORE_set_default_paths) # src/s3/aws_transport.cc says why
+  target_link_options(AWS::aws-c-auth INTERFACE LINKER:--wrap=X509_STORE_set_default_paths) # src/objectstore/aws_transport.cc says why
   add_dependencies(AWS::aws-c-auth strom_awscrt)
 endblock()

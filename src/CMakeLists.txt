@@ -1,6 +1,6 @@
 # The modules are those of MODULES, in its order. The ones from columnar on are part of strom-lake only.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS MODULES)
-file(STRINGS MODULES modules REGEX "^[a-z0-9]+:")
+file(STRINGS MODULES modules REGEX "^[a-z0-9_]+:")
 list(TRANSFORM modules REPLACE ":.*" "")
 foreach(module IN LISTS modules)
   if(module STREQUAL "columnar" AND NOT STROM_WITH_LAKE)

@@ -5,7 +5,7 @@ add_library(strom_cli STATIC ${sources})
 strom_unity(strom_cli LEVEL COLD PCH cli UNITS ingest DATA_UNITS output APART crash_report.cc OWN Arguments)
 strom_pch_code(strom_cli cli)
 target_include_directories(strom_cli PUBLIC ${PROJECT_SOURCE_DIR}/apps)
-target_link_libraries(strom_cli PUBLIC strom_admin strom_client strom_load strom_process strom_s3 strom_text strom_vault CLI11::CLI11)
+target_link_libraries(strom_cli PUBLIC strom_admin strom_client strom_load strom_process strom_objectstore strom_text strom_backup_copy CLI11::CLI11)
 target_compile_definitions(strom_cli PUBLIC STROM_VERSION="${PROJECT_VERSION}")
 
 # Every build looks up the commit. A new one compiles only this file.

@@ -9,7 +9,7 @@
 #include "base/options_value.h"
 #include "base/quantity.h"
 #include "cli/login/profile_file.h"
-#include "s3/token_file_systems.h"
+#include "objectstore/token_file_systems.h"
 
 namespace strom::app {
 
@@ -107,7 +107,7 @@ Result<std::unique_ptr<Session>> open_session(const ServerArguments& arguments) 
   const Millis timeout = STROM_TRY(parse_timeout(arguments));
   auto session = Session::open({.servers = std::move(servers),
                                 .software_version = STROM_VERSION,
-                                .file_systems = s3::TokenFileSystems(),
+                                .file_systems = objectstore::TokenFileSystems(),
                                 .security = security,
                                 .pin_cluster = true},
                                timeout);

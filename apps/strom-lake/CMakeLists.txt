@@ -4,7 +4,7 @@ pkg_check_modules(strom_pc_libedit REQUIRED IMPORTED_TARGET libedit)
 list(FILTER sources EXCLUDE REGEX "/main\\.cc$")
 add_library(strom_lake_app STATIC ${sources})
 strom_unity(strom_lake_app PCH cli)
-target_link_libraries(strom_lake_app PUBLIC strom_cli strom_tier strom_query strom_sql strom_ingest strom_registry
+target_link_libraries(strom_lake_app PUBLIC strom_cli strom_tier strom_scan strom_sql strom_ingest strom_registry
                       PkgConfig::strom_pc_libedit)
 
 add_executable(strom-lake main.cc)

@@ -147,7 +147,7 @@ Status choose_login(const FlightArguments& arguments, sql::FlightOptions& option
   if (anonymous.code() != ErrorCode::kAuthenticate || anonymous.cause() == Cause::kTls)
     return anonymous.error();
   options.verify_login = [cluster](const client::BasicCredentials& user) -> Status {
-    return with_cluster_as(cluster, user, [](const query::Source&) { return Status(); });
+    return with_cluster_as(cluster, user, [](const scan::Source&) { return Status(); });
   };
   return {};
 }

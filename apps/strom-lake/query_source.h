@@ -4,14 +4,14 @@
 #include "base/quantity.h"
 #include "cli/session.h"
 #include "lake_options.h"
-#include "query/source.h"
+#include "scan/source.h"
 
 namespace strom::app {
 
 // Warnings go to standard error. The session outlives the source.
-inline Result<query::Source> query_source(Session& session, const ServerArguments& server,
-                                          const LakeArguments& lake) {
-  return query::Source{
+inline Result<scan::Source> query_source(Session& session, const ServerArguments& server,
+                                         const LakeArguments& lake) {
+  return scan::Source{
       .runtime = session.runtime(),
       .connection = session.connection(),
       .options = STROM_TRY(load_lake_options(lake)),

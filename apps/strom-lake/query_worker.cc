@@ -3,9 +3,9 @@
 #include "async/resource_limits.h"
 #include "cli/session.h"
 #include "lake_options.h"
-#include "query/lake_pool.h"
 #include "query_formats.h"
 #include "rpc/login_properties.h"
+#include "scan/lake_pool.h"
 
 namespace strom::app {
 
@@ -56,7 +56,7 @@ Status QueryWorker::connect(const WorkerRequest& request, rpc::ClientSecurity lo
 
 void QueryWorker::set_source(const WorkerRequest& request, model::Properties settings, QueryOutput& out) {
   static const size_t kCores = async::read_resource_limits().cpu_cores;
-  std::shared_ptr<query::LakePool> lakes = source_ && source_->options == settings ? source_->lakes : nullptr;
+  std::shared_ptr<scan::LakePool> lakes = source_ && source_->options == settings ? source_->lakes : nullptr;
   if (lakes == nullptr) {
     // The parent process has checked the settings, and deletes expired files. A misspelled key turns the
     // cache off rather than failing every query of a server.
@@ -65,9 +65,9 @@ void QueryWorker::set_source(const WorkerRequest& request, model::Properties set
                                        .memory_bytes = request.scan_memory_bytes / 4,
                                        .readers = kCores,
                                        .row_bytes = static_cast<size_t>(request.scan_memory_bytes) / 4};
-    lakes = std::make_shared<query::LakePool>(reads, runtime_.clock());
+    lakes = std::make_shared<scan::LakePool>(reads, runtime_.clock());
   }
-  source_.emplace(query::Source{
+  source_.emplace(scan::Source{
       .runtime = runtime_,
       .connection = *connection_,
       .options = std::move(settings),

@@ -6,10 +6,10 @@
 #include <optional>
 
 #include "async/system_runtime.h"
-#include "query/source.h"
+#include "objectstore/token_file_systems.h"
 #include "query_limits.h"
 #include "query_output.h"
-#include "s3/token_file_systems.h"
+#include "scan/source.h"
 
 namespace strom::app {
 
@@ -30,11 +30,11 @@ class QueryWorker {
   QueryLimits& limits_;
   std::optional<std::string> principal_;
   async::SystemRuntime runtime_{{.shards = 1, .pool_threads = 1}};
-  s3::TokenFileSystems file_systems_;
+  objectstore::TokenFileSystems file_systems_;
   std::unique_ptr<client::Connection> connection_;
   std::string server_;  // These two are those of the connection's request.
   model::Properties options_;
-  std::optional<query::Source> source_;  // It is replaced in place, because the engine refers to it.
+  std::optional<scan::Source> source_;  // It is replaced in place, because the engine refers to it.
   std::unique_ptr<sql::SqlEngine> engine_;
 };
 

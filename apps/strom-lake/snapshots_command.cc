@@ -3,8 +3,8 @@
 #include "cli/output/listing.h"
 #include "cli/output/row_sink.h"
 #include "cli/output/text_table.h"
-#include "query/history/lake_alone.h"
 #include "query_source.h"
+#include "scan/history/lake_alone.h"
 #include "subcommands.h"
 
 namespace strom::app {
@@ -20,8 +20,8 @@ struct SnapshotsArguments {
 
 Status run_lake_snapshots(const SnapshotsArguments& arguments, Session& session) {
   const model::TableInfo table = STROM_TRY(table_of(session, STROM_TRY(parse_table(arguments.table))));
-  const query::Source source = STROM_TRY(query_source(session, arguments.server, arguments.lake));
-  const query::LakeSnapshotList list = STROM_TRY(query::list_lake_snapshots(source, table));
+  const scan::Source source = STROM_TRY(query_source(session, arguments.server, arguments.lake));
+  const scan::LakeSnapshotList list = STROM_TRY(scan::list_lake_snapshots(source, table));
   Json json = Json::array();
   TextTable text({"snapshot", "committed", "operation", "writer", "records", "registered"});
   for (const lake::SnapshotSummary& snapshot : list.snapshots) {

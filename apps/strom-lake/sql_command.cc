@@ -6,8 +6,8 @@
 
 #include "async/resource_limits.h"
 #include "process/cache_expiry.h"
-#include "query/lake_pool.h"
 #include "query_source.h"
+#include "scan/lake_pool.h"
 #include "shell/terminal_signals.h"
 #include "sql_shell.h"
 #include "subcommands.h"
@@ -32,13 +32,13 @@ struct SqlArguments {
 };
 
 Status run_sql(const SqlArguments& arguments, Session& session) {
-  query::Source source = STROM_TRY(query_source(session, arguments.server, arguments.lake));
+  scan::Source source = STROM_TRY(query_source(session, arguments.server, arguments.lake));
   source.use_lake = !arguments.no_lake;
   source.merge_bytes =
       static_cast<size_t>(STROM_TRY(parse_size_option("--merge-memory", arguments.merge_memory)));
   const process::CacheSettings cache = STROM_TRY(lake_cache_settings(source.options));
   const process::CacheExpiry expiry(cache);
-  source.lakes = std::make_shared<query::LakePool>(
+  source.lakes = std::make_shared<scan::LakePool>(
       lake::ReadCacheOptions{cache, kPrefetchMemoryBytes, async::read_resource_limits().cpu_cores,
                              source.warn},
       source.runtime.clock());

@@ -14,8 +14,8 @@
 #include "columnar/arrow_status.h"
 #include "format/change_type.h"
 #include "last_rows.h"
-#include "query/union_scan.h"
 #include "query_source.h"
+#include "scan/union_scan.h"
 #include "subcommands.h"
 #include "text/progress.h"
 #include "topic_codec.h"
@@ -84,7 +84,7 @@ class TopicBatchSink final : public BatchSink {
 // The scan returns the printed columns first, then those that only --where and --last need.
 class ScanPrinter {
  public:
-  ScanPrinter(const ScanArguments& arguments, const query::Source& source, model::TableInfo table,
+  ScanPrinter(const ScanArguments& arguments, const scan::Source& source, model::TableInfo table,
               TopicView* view)
       : arguments_(arguments),
         source_(source),
@@ -95,7 +95,7 @@ class ScanPrinter {
 
   Status run() {
     STROM_TRY(make_request());
-    scan_ = STROM_TRY(query::UnionScan::open(source_, request_));
+    scan_ = STROM_TRY(scan::UnionScan::open(source_, request_));
     arrow::FieldVector fields = scan_->schema()->fields();
     fields.resize(printed_columns_);
     if (arguments_.print.changes) fields[0] = fields[0]->WithType(arrow::utf8());
@@ -232,13 +232,13 @@ class ScanPrinter {
     while (table.is_topic() && compared_.empty() && request_.from.value < 0) {
       if (!STROM_TRY(needs_earlier_offsets())) break;
       request_.from.value = std::max(request_.from.value, -(INT64_MAX / 8)) * 8;
-      scan_ = STROM_TRY(query::UnionScan::open(source_, request_));
+      scan_ = STROM_TRY(scan::UnionScan::open(source_, request_));
       last = STROM_TRY(collect_last());
     }
     // Counting back from the end skips the partitions that only the lake holds.
     if (!last.full() && compared_.empty() && table.is_partitioned() && table.options.lake_enabled) {
       request_.from = client::Position::earliest();
-      scan_ = STROM_TRY(query::UnionScan::open(source_, request_));
+      scan_ = STROM_TRY(scan::UnionScan::open(source_, request_));
       last = STROM_TRY(collect_last());
     }
     if (const columnar::Batch rows = STROM_TRY(last.take())) STROM_TRY(print(rows));
@@ -246,16 +246,16 @@ class ScanPrinter {
   }
 
   const ScanArguments& arguments_;
-  const query::Source& source_;
+  const scan::Source& source_;
   TopicView* const view_;  // may be null
   const size_t threads_ = std::min(async::read_resource_limits().cpu_cores, kMaxScanThreads);
-  query::ScanRequest request_;
+  scan::ScanRequest request_;
   size_t printed_columns_ = 0;
   std::map<int32_t, int> compared_;             // position in the table -> position in the scan
   std::map<int32_t, uint64_t> rows_by_bucket_;  // of the last collect_last()
   uint64_t left_;
   uint64_t printed_rows_ = 0;
-  std::unique_ptr<query::UnionScan> scan_;
+  std::unique_ptr<scan::UnionScan> scan_;
   columnar::SchemaPtr schema_;
   std::unique_ptr<BatchSink> sink_;
   text::Progress progress_{"read"};
@@ -268,7 +268,7 @@ Status run_union_scan(const ScanArguments& arguments, Session& session) {
   const auto view = STROM_TRY(TopicView::open(arguments, table, codec.decoder()));
   if (view != nullptr && !needs_union_scan(arguments, table, session))
     return scan_on_servers(arguments, table, session, view.get());
-  query::Source source =
+  scan::Source source =
       STROM_TRY(query_source(session, arguments.server, {arguments.config, arguments.settings}));
   source.use_lake = !arguments.no_lake;
   const Status printed = ScanPrinter(arguments, source, std::move(table), view.get()).run();

@@ -13,15 +13,15 @@
 #include "cli/output/row_sink.h"
 #include "fs/uri.h"
 #include "json/json.h"
-#include "s3/aws_transport.h"
-#include "s3/examination.h"
-#include "s3/s3_file_system.h"
+#include "objectstore/aws_transport.h"
+#include "objectstore/examination.h"
+#include "objectstore/s3_file_system.h"
 
 namespace strom::app {
 
 namespace {
 
-using StoreOutcome = s3::StoreCheck::Outcome;
+using StoreOutcome = objectstore::StoreCheck::Outcome;
 
 std::atomic<bool> is_check_interrupted = false;
 
@@ -52,16 +52,18 @@ Result<std::unique_ptr<strom::fs::FileSystem>> open_store_to_check(async::Runtim
   const std::string& root = options.get(option::kRemoteDataDir);
   const std::optional<StoreKind> kind = store_kind_of(root);
   if (!kind) return strom::fs::open_file_system(runtime, root);
-  s3::Config config = STROM_TRY(s3::Config::from(options, s3::process_environment, *kind));
-  config.page_files = s3::kExaminedPageFiles;
-  auto transport = STROM_TRY(s3::make_aws_transport(config));
-  return s3::S3FileSystem::open(runtime, root, std::move(config), std::move(transport));
+  objectstore::Config config =
+      STROM_TRY(objectstore::Config::from(options, objectstore::process_environment, *kind));
+  config.page_files = objectstore::kExaminedPageFiles;
+  auto transport = STROM_TRY(objectstore::make_aws_transport(config));
+  return objectstore::S3FileSystem::open(runtime, root, std::move(config), std::move(transport));
 }
 
-Status print_store_checks(Output output, const std::string& root, const std::vector<s3::StoreCheck>& checks) {
+Status print_store_checks(Output output, const std::string& root,
+                          const std::vector<objectstore::StoreCheck>& checks) {
   Json list = Json::array();
   std::string text;
-  for (const s3::StoreCheck& check : checks) {
+  for (const objectstore::StoreCheck& check : checks) {
     std::string_view level = check.outcome == StoreOutcome::kWarning ? "warning" : "error";
     if (check.outcome == StoreOutcome::kPassed) level = "ok";
     list.push_back(
@@ -104,12 +106,13 @@ Status check_store(const StoreToCheck& store, Output output, bool strict) {
   const auto files = STROM_TRY(open_store_to_check(runtime, options));
   std::signal(SIGINT, interrupt_check);
   std::signal(SIGTERM, interrupt_check);
-  const std::vector<s3::StoreCheck> checks = async::run_blocking(
-      loop, [&] { return s3::examine_store(runtime, *files, loop, files->root(), &is_check_interrupted); });
+  const std::vector<objectstore::StoreCheck> checks = async::run_blocking(loop, [&] {
+    return objectstore::examine_store(runtime, *files, loop, files->root(), &is_check_interrupted);
+  });
   STROM_TRY(print_store_checks(output, files->root(), checks));
   if (is_check_interrupted) return Error{ErrorCode::kStorage, "the check was interrupted"};
-  const auto errors = std::ranges::count(checks, StoreOutcome::kFailed, &s3::StoreCheck::outcome);
-  const auto warnings = std::ranges::count(checks, StoreOutcome::kWarning, &s3::StoreCheck::outcome);
+  const auto errors = std::ranges::count(checks, StoreOutcome::kFailed, &objectstore::StoreCheck::outcome);
+  const auto warnings = std::ranges::count(checks, StoreOutcome::kWarning, &objectstore::StoreCheck::outcome);
   if (errors == 0 && (warnings == 0 || !strict)) return {};
   return make_error(ErrorCode::kInvalidConfig, "checks failed: errors={} warnings={}", errors, warnings);
 }

@@ -1,1 +1,1 @@
-strom_module(catalog LEVEL COLD DEPS base async model auth fs s3 LIBS nlohmann_json::nlohmann_json)
+strom_module(catalog LEVEL COLD DEPS base async model auth fs objectstore LIBS nlohmann_json::nlohmann_json)

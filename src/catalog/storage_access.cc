@@ -3,9 +3,9 @@
 #include "base/display_text.h"
 #include "base/object_stores.h"
 #include "model/store_settings.h"
-#include "s3/s3_file_system.h"
-#include "s3/session_policy.h"
-#include "s3/token.h"
+#include "objectstore/s3_file_system.h"
+#include "objectstore/session_policy.h"
+#include "objectstore/token.h"
 
 namespace strom::catalog {
 
@@ -28,7 +28,7 @@ Status check_confined(const TableSite& site, const TableMetadata& table) {
 }
 
 std::string configured_url(const TableSite& site, std::string_view key) {
-  const auto endpoint = s3::parse_endpoint(setting_or(site.store, key));
+  const auto endpoint = objectstore::parse_endpoint(setting_or(site.store, key));
   return endpoint.ok() ? endpoint->url() : "";
 }
 
@@ -54,9 +54,9 @@ model::Properties azure_address(const TableSite& site) {
 }  // namespace
 
 model::Properties store_address(const fs::FileSystem& files, const TableSite& site) {
-  const auto* store = dynamic_cast<const s3::S3FileSystem*>(&files);
+  const auto* store = dynamic_cast<const objectstore::S3FileSystem*>(&files);
   if (store == nullptr) return {};
-  const s3::Config& config = store->config();
+  const objectstore::Config& config = store->config();
   if (config.kind == StoreKind::kAzure) return azure_address(site);
   if (config.kind == StoreKind::kGcs) {
     const std::string url = configured_url(site, "fs.gs.storage.root.url");
@@ -75,7 +75,7 @@ model::Properties store_address(const fs::FileSystem& files, const TableSite& si
 }
 
 Status sts_status(const fs::FileSystem& files) {
-  const auto* store = dynamic_cast<const s3::S3FileSystem*>(&files);
+  const auto* store = dynamic_cast<const objectstore::S3FileSystem*>(&files);
   return store != nullptr ? store->token_status() : Status();
 }
 
@@ -84,13 +84,13 @@ fs::TokenScope empty_lake_scope(std::string principal, const std::string& root, 
     return {
         std::move(principal), {}, {root + "/schema", root + "/snapshot", root + "/tag", root + "/branch"}};
   // Iceberg's manifests have the bounds of columns.
-  return {std::move(principal), {s3::denied_keys(root, ".avro")}, {root + "/metadata"}};
+  return {std::move(principal), {objectstore::denied_keys(root, ".avro")}, {root + "/metadata"}};
 }
 
 async::Task<Result<model::Properties>> vend_credentials(async::EventLoop& loop, fs::FileSystem& files,
                                                         const TableSite& site, const TableMetadata& table,
                                                         std::string principal) {
-  if (!s3::is_s3_uri(site.directory)) co_return model::Properties();
+  if (!objectstore::is_s3_uri(site.directory)) co_return model::Properties();
   STROM_CO_TRY(check_confined(site, table));
   fs::TokenScope scope{.principal = std::move(principal), .readable = {}, .listable = {site.directory}};
   const bool is_empty = !table.sighting.has_snapshots;
@@ -101,8 +101,8 @@ async::Task<Result<model::Properties>> vend_credentials(async::EventLoop& loop, 
                     "table's path is too long for a session policy"};
   }
   const fs::AccessToken token = STROM_CO_TRY(co_await files.scoped_token(loop, std::move(scope)));
-  const s3::Config issued =
-      STROM_CO_TRY(s3::config_of_token(token, [](const char*) { return std::string(); }));
+  const objectstore::Config issued =
+      STROM_CO_TRY(objectstore::config_of_token(token, [](const char*) { return std::string(); }));
   model::Properties properties{{"s3.access-key-id", issued.credentials->access_key},
                                {"s3.secret-access-key", issued.credentials->secret_key},
                                {"s3.session-token", issued.credentials->session_token}};

@@ -5,8 +5,8 @@
 #include "base/display_text.h"
 #include "fs/pending.h"
 #include "model/store_settings.h"
-#include "s3/aws_transport.h"
-#include "s3/s3_file_system.h"
+#include "objectstore/aws_transport.h"
+#include "objectstore/s3_file_system.h"
 
 namespace strom::catalog {
 
@@ -132,10 +132,10 @@ Result<std::unique_ptr<fs::FileSystem>> open_store(async::Runtime& runtime, Stor
   // Only a catalog has this option.
   const std::string token = setting_or(store, "s3.session-token");
   store.erase("s3.session-token");
-  s3::Config config = STROM_TRY(s3::Config::of_warehouse(store, kind));
+  objectstore::Config config = STROM_TRY(objectstore::Config::of_warehouse(store, kind));
   if (kind == StoreKind::kS3 && config.credentials) config.credentials->session_token = token;
-  auto transport = STROM_TRY(s3::make_aws_transport(config));
-  return s3::S3FileSystem::open(runtime, "/", std::move(config), std::move(transport));
+  auto transport = STROM_TRY(objectstore::make_aws_transport(config));
+  return objectstore::S3FileSystem::open(runtime, "/", std::move(config), std::move(transport));
 }
 
 }  // namespace

@@ -25,7 +25,7 @@ struct AccessToken;
 namespace strom::client {
 
 // Opens the storage that holds `directory`, a URI, with a token from the server. Called again for each new
-// token. s3::TokenFileSystems is one.
+// token. objectstore::TokenFileSystems is one.
 using FileSystemFactory = std::function<Result<std::unique_ptr<fs::FileSystem>>(
     async::Runtime& runtime, const std::string& directory, const fs::AccessToken& token)>;
 

@@ -1,7 +1,7 @@
 // FileSystem: where cold data and snapshots live: a directory that all servers and clients reach, or an
 // object store. Files are written whole and never changed. Paths are URIs, as Fluss writes them into its
 // documents; one without a scheme is local. Calls wait on a pool, not on the loop that makes them. Any loop.
-// Implementations: LocalFileSystem, s3::S3FileSystem. Upstream counterpart: fs/FileSystem.
+// Implementations: LocalFileSystem, objectstore::S3FileSystem. Upstream counterpart: fs/FileSystem.
 #pragma once
 
 #include <cstdint>

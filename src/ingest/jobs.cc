@@ -1,15 +1,15 @@
 #include "ingest/jobs.h"
 
-#include "ingest/cluster/driver.h"
 #include "ingest/database/driver.h"
 #include "ingest/database/state.h"
 #include "ingest/database/table_plan.h"
-#include "ingest/mirror/topics.h"
 #include "ingest/mysql/source.h"
 #include "ingest/names.h"
 #include "ingest/postgres/source.h"
 #include "ingest/secrets.h"
+#include "ingest/table_mirror/driver.h"
 #include "ingest/topic/driver.h"
+#include "ingest/topic_mirror/topics.h"
 #include "kafka/config/settings.h"
 #include "model/table_options.h"
 
@@ -39,9 +39,9 @@ Result<std::unique_ptr<Source>> open_database(const Worker& worker, ExcludedTabl
 }
 
 async::Task<Result<model::IngestJobResult>> check_any_source(Worker& worker) {
-  if (mirrors_topics(worker.pipeline())) co_return co_await mirror::check_topics(worker);
+  if (mirrors_topics(worker.pipeline())) co_return co_await topic_mirror::check_topics(worker);
   if (worker.pipeline().reads_topics()) co_return co_await topic::check_topics(worker);
-  if (worker.pipeline().mirrors()) co_return co_await cluster::check_tables(worker);
+  if (worker.pipeline().mirrors()) co_return co_await table_mirror::check_tables(worker);
   ExcludedTables excluded = STROM_CO_TRY(database::load_excluded(worker.pipeline(), worker.checkpoint()));
   auto checked = co_await worker.blocking([&worker, &excluded]() -> Result<database::CheckedSource> {
     std::set<SourceName> existing;
@@ -108,9 +108,9 @@ async::Task<Result<model::IngestJobResult>> tend_paused_pipeline(Worker& worker)
 
 async::Task<Status> run_pipeline(Worker& worker) {
   if (mirrors_topics(worker.pipeline()))
-    co_return co_await mirror::run_topics(worker, mirror::kafka_clients(worker));
+    co_return co_await topic_mirror::run_topics(worker, topic_mirror::kafka_clients(worker));
   if (worker.pipeline().reads_topics()) co_return co_await topic::run_topics(worker);
-  if (worker.pipeline().mirrors()) co_return co_await cluster::run_tables(worker);
+  if (worker.pipeline().mirrors()) co_return co_await table_mirror::run_tables(worker);
   ExcludedTables excluded = STROM_CO_TRY(database::load_excluded(worker.pipeline(), worker.checkpoint()));
   auto opened = co_await worker.blocking([&worker, &excluded] { return open_database(worker, excluded); });
   if (!opened.ok()) co_return opened.error();

@@ -25,7 +25,7 @@ struct MirrorProgress {
   // Partitions that the source has dropped or recreated. A user may drop those of the target.
   std::vector<std::string> released_partitions = {};
 
-  // --- ingest::mirror::PromotionGate sets these.
+  // --- ingest::topic_mirror::PromotionGate sets these.
   bool ready = false;          // A promotion would succeed.
   std::string not_ready = {};  // why not, with the offsets and the remedy
   int64_t request = 0;         // the number in MirrorOrders::requests that the next members refer to

@@ -58,7 +58,7 @@ struct PromotionResult {
   friend bool operator==(const PromotionResult&, const PromotionResult&) = default;
 };
 
-// What a worker asks for one of its targets. See ingest/mirror/targets.h.
+// What a worker asks for one of its targets. See ingest/topic_mirror/targets.h.
 struct TargetChange {
   enum class Action : uint8_t { kClaim, kRelease, kDrop };  // The numbers are sent in requests.
   std::string pipeline;

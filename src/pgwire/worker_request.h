@@ -19,7 +19,7 @@
 
 namespace strom::pgwire {
 
-// What the statements of a REPEATABLE READ transaction have fixed. Only query::Cut knows the meaning. A
+// What the statements of a REPEATABLE READ transaction have fixed. Only scan::Cut knows the meaning. A
 // worker sends its additions in head frames, before the rows that depend on them.
 using CutFacts = std::map<std::string, int64_t>;
 

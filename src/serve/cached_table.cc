@@ -22,7 +22,7 @@ constexpr async::Duration kNoPipelineLifetime = std::chrono::seconds(30);
 
 Task<void> close_lookuper(std::unique_ptr<client::Lookuper> lookuper) { co_await lookuper->close(); }
 
-// It mirrors what query/scan_plan.cc reads from the lake.
+// It mirrors what scan/scan_plan.cc reads from the lake.
 Task<Result<std::string>> find_lake_difference(client::Connection& connection, const model::TableInfo& table,
                                                Deadline deadline) {
   if (!table.properties.contains(model::kLakeEnabledKey)) co_return std::string();

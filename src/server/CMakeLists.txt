@@ -1,5 +1,5 @@
 strom_module(server PCH server
-             DEPS base json async tls model format kafka fs s3 vault rpc catalog metastore log kv remote replica coordinator
+             DEPS base json async tls model format kafka fs objectstore backup_copy rpc catalog metastore log kv remote replica coordinator
              UNITS "coordinator lake" "groups ingest" transactions "wal stall" "access metadata storage" DATA_UNITS "core tablet" kafka
              COLD_UNITS admin backup schemas
              COLD_FILES kafka/acl_ kafka/alter_ kafka/consumer_group_ kafka/create_ kafka/delete_ kafka/describe_

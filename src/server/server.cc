@@ -10,9 +10,9 @@
 #include "model/local_paths.h"
 #include "model/node_paths.h"
 #include "model/topic.h"
+#include "objectstore/s3_file_system.h"
 #include "rpc/activities.h"
 #include "rpc/in_process_channel.h"
-#include "s3/s3_file_system.h"
 #include "server/access/server_access.h"
 #include "server/access/server_addresses.h"
 #include "server/backup/apis.h"
@@ -231,7 +231,7 @@ Task<Status> Server::open_storage(Backends backends) {
   ClusterStorage storage{.runtime = runtime_, .remote = *remote_};
   if (roles_.tablet_server) storage.data_dirs = STROM_CO_TRY(data_dirs(options_));
   STROM_CO_TRY(co_await open_metastore(std::move(backends.open_metastore), storage));
-  if (uses_s3(options_)) facts_.s3 = &dynamic_cast<s3::S3FileSystem&>(*remote_);
+  if (uses_s3(options_)) facts_.s3 = &dynamic_cast<objectstore::S3FileSystem&>(*remote_);
   auto verified = std::make_unique<VerifiedRemote>(std::move(remote_), identity_);
   verified_remote_ = verified.get();
   facts_.failed_deletions = &verified->failed_deletions();

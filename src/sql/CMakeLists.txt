@@ -1,4 +1,4 @@
-strom_module(sql PCH lake DEPS base async process model format text fs rpc client admin pgwire serve lake columnar tier query
+strom_module(sql PCH lake DEPS base async process model format text fs rpc client admin pgwire serve lake columnar tier scan
              LIBS Arrow::arrow_flight ${CMAKE_DL_LIBS} UNITS postgres rewrite write COLD_UNITS pg_catalog)
 target_include_directories(strom_sql SYSTEM PRIVATE ${STROM_DUCKDB_DIR}/include)
 if(STROM_WITH_TESTS)

@@ -213,7 +213,7 @@ Status CatalogRows::list_next_database() {
 }
 
 Status CatalogRows::list_views(const std::string& database) {
-  const query::Source& source = catalog_.source();
+  const scan::Source& source = catalog_.source();
   if (kind_ == Kind::kNames) {
     const auto names = source.ask([&](client::Admin&, async::Deadline until) {
       return client::list_view_names(source.connection, database, until);
@@ -249,7 +249,7 @@ CatalogRows::Rows CatalogRows::describe_views() {
 }
 
 Result<CatalogRows::Rows> CatalogRows::describe_next_tables(const TypeNames& type_names) {
-  const query::Source& source = catalog_.source();
+  const scan::Source& source = catalog_.source();
   const auto tables = source.ask([&](client::Admin& admin, async::Deadline until) {
     std::vector<async::Task<Result<model::TableInfo>>> requests;
     for (; !tables_.empty() && requests.size() < kTablesPerRound; tables_.pop_front())

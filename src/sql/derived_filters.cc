@@ -6,10 +6,10 @@
 #include "columnar/constraint.h"
 #include "columnar/row_condition.h"
 #include "model/table_index.h"
-#include "query/cut.h"
-#include "query/pruning.h"
-#include "query/scan_plan.h"
-#include "query/union_scan.h"
+#include "scan/cut.h"
+#include "scan/pruning.h"
+#include "scan/scan_plan.h"
+#include "scan/union_scan.h"
 
 namespace strom::sql {
 
@@ -32,7 +32,7 @@ bool is_integer_type(const model::DataType& type) {
 
 bool compares_alike(const model::DataType& a, const model::DataType& b) {
   return (is_integer_type(a) && is_integer_type(b)) ||
-         (query::has_exact_keys(a) && a.with_nullable(true) == b.with_nullable(true));
+         (scan::has_exact_keys(a) && a.with_nullable(true) == b.with_nullable(true));
 }
 
 // Returns null for an integer that the type cannot hold.
@@ -135,9 +135,9 @@ DerivedFilters::Scan& DerivedFilters::scan_of(const Mention& mention) {
 }
 
 Result<bool> DerivedFilters::names_keys(const model::TableInfo& table, Predicate filter) {
-  query::ScanRequest request{.table = table, .filter = std::move(filter)};
-  return query::filter_names_keys(
-      *STROM_TRY(query::ScanParts::make(catalog_.source(), std::move(request), nullptr)));
+  scan::ScanRequest request{.table = table, .filter = std::move(filter)};
+  return scan::filter_names_keys(
+      *STROM_TRY(scan::ScanParts::make(catalog_.source(), std::move(request), nullptr)));
 }
 
 // Whether values of this column, with those of other joins and filters, make up a key or the start of an
@@ -220,7 +220,7 @@ Result<DerivedFilters::Values> DerivedFilters::read_values(const JoinLink& link,
     const bool has_no_filter = columnar::RowCondition(filter, table.schema).columns().empty();
     const std::optional<int64_t> rows = STROM_TRY(catalog_.estimate_rows(table));
     const std::optional<int64_t> target_rows = STROM_TRY(catalog_.estimate_rows(target));
-    const bool is_tiny = rows && std::cmp_less_equal(*rows, query::kMaxJoinedKeys);
+    const bool is_tiny = rows && std::cmp_less_equal(*rows, scan::kMaxJoinedKeys);
     if (!rows || !target_rows ||
         (is_tiny ? *rows * 2 > *target_rows : has_no_filter || *rows > *target_rows / kJoinedSizeRatio))
       return Values();
@@ -238,14 +238,14 @@ Result<DerivedFilters::Values> DerivedFilters::distinct_values(const TableRefere
   std::vector<std::string> columns = condition.columns();
   const std::string& name = table.schema.columns()[position].name;
   if (!contains(columns, name)) columns.push_back(name);
-  const auto scan = STROM_TRY(query::UnionScan::open(
+  const auto scan = STROM_TRY(scan::UnionScan::open(
       catalog_.source(),
       {.table = table, .columns = columns, .filter = filter, .cut = catalog_.begin_scan(source)},
       &catalog_.cancelled()));
   const auto less = [](const Value& a, const Value& b) { return format::sql_order(a, b) < 0; };
   std::set<Value, decltype(less)> values;
   size_t bytes = 0;
-  query::UnionScan::Cursor cursor;
+  scan::UnionScan::Cursor cursor;
   while (const columnar::Batch batch = STROM_TRY(scan->next(cursor))) {
     const std::vector<bool> matching = STROM_TRY(condition.matches(batch));
     const auto column = batch->GetColumnByName(name);
@@ -256,7 +256,7 @@ Result<DerivedFilters::Values> DerivedFilters::distinct_values(const TableRefere
                           : value.is<Buffer>()    ? value.get<Buffer>().size()
                                                   : 0;
       if (!value.is_null() && values.insert(std::move(value)).second) bytes += size;
-      if (values.size() > query::kMaxJoinedKeys || bytes > kMaxJoinedBytes) return Values();
+      if (values.size() > scan::kMaxJoinedKeys || bytes > kMaxJoinedBytes) return Values();
     }
   }
   return Values(std::in_place, values.begin(), values.end());
@@ -266,7 +266,7 @@ Result<format::AllOf> DerivedFilters::keys_of_alternatives(const TableReference&
                                                            const Predicate& filter) {
   const model::TableInfo& table = reference.table();
   const std::vector<std::string>& key = table.schema.primary_key();
-  if (key.size() != 1 || !query::has_exact_keys(table.schema.find(key.front())->type) ||
+  if (key.size() != 1 || !scan::has_exact_keys(table.schema.find(key.front())->type) ||
       !is_repeatable(table) || !model::has_indexes(table.properties) || catalog_.deletes_from(table.path))
     return format::AllOf();
   const format::AnyOf* alternatives = first_alternatives(filter);
@@ -310,20 +310,20 @@ void DerivedFilters::widen() {
 }
 
 // Any error is left to the scan, which can plan again.
-std::optional<Predicate> DerivedFilters::bound(query::ScanRequest& request) {
+std::optional<Predicate> DerivedFilters::bound(scan::ScanRequest& request) {
   const std::scoped_lock lock(mutex_);
   const std::optional<TopShape>& top = shape_.top;
   if (!top || top->column.of.table != request.table.path || attempts_ == kMaxTopAttempts ||
       !contains(request.columns, request.table.schema.columns()[top->column.position].name))
     return std::nullopt;
-  query::Source quiet = catalog_.source();
+  scan::Source quiet = catalog_.source();
   quiet.warn = nullptr;
-  const auto parts = query::ScanParts::make(quiet, request, &catalog_.cancelled());
-  auto found = parts.ok() ? query::find_top_bound(**parts, {top->column.position, top->descending,
-                                                            top->nulls_first, wanted_rows_})
+  const auto parts = scan::ScanParts::make(quiet, request, &catalog_.cancelled());
+  auto found = parts.ok() ? scan::find_top_bound(**parts, {top->column.position, top->descending,
+                                                           top->nulls_first, wanted_rows_})
                           : parts.error();
   if (!found.ok() || !*found) return std::nullopt;
-  query::TopBound& bound = **found;
+  scan::TopBound& bound = **found;
   stored_rows_ = bound.stored_rows;
   request.filter = Predicate::all_of({std::move(request.filter), std::move(bound.pruning)});
   request.dictionaries = false;

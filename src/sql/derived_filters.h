@@ -6,7 +6,7 @@
 #include <atomic>
 #include <mutex>
 
-#include "query/top_bound.h"
+#include "scan/top_bound.h"
 #include "sql/direct/direct_scans.h"
 #include "sql/query_shape.h"
 
@@ -47,7 +47,7 @@ class DerivedFilters {
   // Whether the statement's top-N sorts this table by a column of an ordered index.
   bool has_indexed_top(const model::TableInfo& table);
   // Adds the bound of a top-N to the request's filter, and returns the condition that the scan must apply.
-  std::optional<format::Predicate> bound(query::ScanRequest& request);
+  std::optional<format::Predicate> bound(scan::ScanRequest& request);
 
  private:
   struct BoundTable {

@@ -38,7 +38,7 @@ int64_t spill_quota(const SqlOptions& options, const process::SpillDirectory* di
 
 class DuckdbEngine final : public SqlEngine, private StatementContext {
  public:
-  DuckdbEngine(const query::Source& source, const SqlOptions& options, std::unique_ptr<DuckdbSession> session)
+  DuckdbEngine(const scan::Source& source, const SqlOptions& options, std::unique_ptr<DuckdbSession> session)
       : options_(options),
         spill_(options.sandbox && options.spill_bytes == 0 ? nullptr
                                                            : std::make_unique<process::SpillDirectory>()),
@@ -122,7 +122,7 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
     return pg_catalog_;
   }
 
-  void join_cut(std::shared_ptr<query::Cut> cut) override { catalog_.set_cut(std::move(cut)); }
+  void join_cut(std::shared_ptr<scan::Cut> cut) override { catalog_.set_cut(std::move(cut)); }
   bool has_lost_cut() const override { return catalog_.cut()->is_lost(); }
 
   Result<std::vector<BoundColumn>> bind_query(const std::string& text) override {
@@ -226,7 +226,7 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
   Result<SqlResult> run_at_cut(const std::string& text, bool may_rebind) {
     if (catalog_.cut()->is_transaction()) return run(text);
     for (int attempt = 1;; ++attempt) {
-      catalog_.set_cut(std::make_shared<query::Cut>());
+      catalog_.set_cut(std::make_shared<scan::Cut>());
       Result<SqlResult> result = run(text);
       if (result.ok() || !has_lost_cut() || attempt == kMaxCutAttempts || catalog_.cancelled()) return result;
       const auto statement = session_->parse(text);
@@ -267,7 +267,7 @@ Status SqlEngine::preload() {
   return {};
 }
 
-Result<std::unique_ptr<SqlEngine>> SqlEngine::open(const query::Source& source, const SqlOptions& options) {
+Result<std::unique_ptr<SqlEngine>> SqlEngine::open(const scan::Source& source, const SqlOptions& options) {
   std::unique_ptr<DuckdbSession> session = std::move(preloaded_session());
   if (session == nullptr) session = STROM_TRY(DuckdbSession::create());
   auto engine = std::make_unique<DuckdbEngine>(source, options, std::move(session));

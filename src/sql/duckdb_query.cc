@@ -10,7 +10,7 @@
 
 #include "base/parse_integer.h"
 #include "columnar/arrow_status.h"
-#include "query/cut_reads.h"
+#include "scan/cut_reads.h"
 #include "sql/query_errors.h"
 #include "sql/rewrite/token_reader.h"
 
@@ -195,7 +195,7 @@ Status QueryRunner::share_repeated_rows(const SqlTokens& tokens) {
     catalog_.cut()->use_of(path).is_named_once = is_named_once;
     if (mentions < 2 && !repeats && !access_.view_has_with) continue;
     const std::optional<model::TableInfo> table = STROM_TRY(catalog_.find(path));
-    catalog_.cut()->use_of(path).shares_rows = table && query::should_share_rows(catalog_.source(), *table);
+    catalog_.cut()->use_of(path).shares_rows = table && scan::should_share_rows(catalog_.source(), *table);
   }
   return {};
 }

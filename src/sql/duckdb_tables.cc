@@ -12,7 +12,7 @@
 #include "base/bit_words.h"
 #include "columnar/arrow_status.h"
 #include "columnar/row_condition.h"
-#include "query/union_scan.h"
+#include "scan/union_scan.h"
 #include "sql/corrections/duckdb_corrections.h"
 #include "sql/duckdb_filter.h"
 #include "sql/duckdb_scan.h"
@@ -198,7 +198,7 @@ Status note_filters(duckdb_v2_table_function_filter_pushdown_info_handle info) {
 // Warns once per scan that a condition on a system column drops rows for which it is NULL. Any thread.
 class UntimedRowsWarning {
  public:
-  UntimedRowsWarning(SqlCatalog& catalog, const query::ScanRequest& request)
+  UntimedRowsWarning(SqlCatalog& catalog, const scan::ScanRequest& request)
       : catalog_(catalog),
         source_(catalog.source()),
         table_(request.table.path),
@@ -234,7 +234,7 @@ class UntimedRowsWarning {
   }
 
   SqlCatalog& catalog_;
-  const query::Source& source_;
+  const scan::Source& source_;
   const model::TablePath table_;
   const bool has_changelog_;
   const std::set<std::string> columns_;
@@ -284,7 +284,7 @@ Status open_scan(DerivedFilters& derived, duckdb_v2_table_function_init_global_i
           make_error(kQueryInvalid, "the parameter only_count of {} is internal", kScanFunction));
     for (size_t& column : columns) --column;
   }
-  query::ScanRequest request = bound.reference.request(
+  scan::ScanRequest request = bound.reference.request(
       columns,
       bound.filters->empty() ? format::Predicate::all_of({}) : format::Predicate::any_of(*bound.filters),
       bound.tested);
@@ -297,7 +297,7 @@ Status open_scan(DerivedFilters& derived, duckdb_v2_table_function_init_global_i
     format::AllOf joined = STROM_TRY(derived.join_filter(request.table.path, bound.filters.get()));
     if (joined.parts.empty())
       joined = STROM_TRY(derived.keys_of_alternatives(bound.reference, request.filter));
-    if (matches_nothing(joined)) return start_scan(info, {1, query::no_batches, [] { return 1.0; }}, catalog);
+    if (matches_nothing(joined)) return start_scan(info, {1, scan::no_batches, [] { return 1.0; }}, catalog);
     if (!joined.parts.empty())
       request.filter = format::Predicate::all_of({std::move(request.filter), {std::move(joined)}});
     if (auto exact = derived.bound(request))
@@ -305,11 +305,11 @@ Status open_scan(DerivedFilters& derived, duckdb_v2_table_function_init_global_i
   }
   const auto untimed = std::make_shared<UntimedRowsWarning>(catalog, request);
   const auto counted = columns.empty() ? derived.counted_rows() : nullptr;
-  const std::shared_ptr<query::UnionScan> scan =
-      STROM_TRY(query::UnionScan::open(catalog.source(), std::move(request), &catalog.cancelled()));
+  const std::shared_ptr<scan::UnionScan> scan =
+      STROM_TRY(scan::UnionScan::open(catalog.source(), std::move(request), &catalog.cancelled()));
   const auto make_cursor = [scan, untimed, top, counted]() -> columnar::BatchStream {
     return [shared = scan.get(), untimed, top, counted,
-            cursor = query::UnionScan::Cursor()]() mutable -> Result<columnar::Batch> {
+            cursor = scan::UnionScan::Cursor()]() mutable -> Result<columnar::Batch> {
       columnar::Batch batch = STROM_TRY(shared->next(cursor));
       while (counted != nullptr && batch != nullptr) {
         *counted += batch->num_rows();

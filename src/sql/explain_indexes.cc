@@ -7,8 +7,8 @@
 
 #include "columnar/arrow_status.h"
 #include "model/names.h"
-#include "query/index_scan.h"
-#include "query/scan_plan.h"
+#include "scan/index_scan.h"
+#include "scan/scan_plan.h"
 
 namespace strom::sql {
 
@@ -20,14 +20,14 @@ Result<std::string> index_explanation(const ExplainedScan& scan, bool is_last, S
   format::AllOf filter = STROM_TRY(derived.join_filter(scan.reference.table().path, scan.filters.get()));
   if (!scan.filters->empty()) filter.parts.push_back(format::Predicate::any_of(*scan.filters));
   if (filter.parts.empty() && !is_top) return std::string();
-  query::ScanRequest request = scan.reference.request(
+  scan::ScanRequest request = scan.reference.request(
       is_top ? std::vector{derived.top()->column.position} : std::vector<size_t>(), {std::move(filter)});
   if (is_top) derived.bound(request);
-  if (query::matching_indexes(request.table, request.filter).empty()) return std::string();
-  query::Source quiet = catalog.source();
+  if (scan::matching_indexes(request.table, request.filter).empty()) return std::string();
+  scan::Source quiet = catalog.source();
   quiet.warn = nullptr;
-  const auto parts = STROM_TRY(query::ScanParts::make(quiet, std::move(request), &catalog.cancelled()));
-  const auto plan = STROM_TRY(query::plan_steps(*parts));
+  const auto parts = STROM_TRY(scan::ScanParts::make(quiet, std::move(request), &catalog.cancelled()));
+  const auto plan = STROM_TRY(scan::plan_steps(*parts));
   return plan->index_explanation;
 }
 

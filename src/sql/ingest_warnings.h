@@ -5,13 +5,13 @@
 #include <mutex>
 #include <set>
 
-#include "query/source.h"
+#include "scan/source.h"
 
 namespace strom::sql {
 
 class IngestWarnings {
  public:
-  explicit IngestWarnings(const query::Source& source) : source_(source) {}
+  explicit IngestWarnings(const scan::Source& source) : source_(source) {}
 
   void begin_statement();
   // Forgets which tables had no pipeline.
@@ -21,7 +21,7 @@ class IngestWarnings {
   void check(const model::TablePath& table);
 
  private:
-  const query::Source& source_;
+  const scan::Source& source_;
   std::mutex mutex_;
   std::set<model::TablePath> checked_;
   // These spare requests for a while, so that a script of short statements does not wait for each.

@@ -2,7 +2,7 @@
 
 #include "client/own_rights.h"
 #include "client/views.h"
-#include "query/row_estimate.h"
+#include "scan/row_estimate.h"
 #include "sql/duckdb_api.h"
 #include "sql/query_errors.h"
 #include "sql/sql_engine.h"
@@ -16,16 +16,16 @@ using model::TablePath;
 
 namespace {
 
-Result<std::vector<std::string>> database_names(const query::Source& source) {
+Result<std::vector<std::string>> database_names(const scan::Source& source) {
   return source.ask(
       [&](Admin&, Deadline until) { return client::visible_databases(source.connection, until); });
 }
 
-Result<std::vector<std::string>> table_names(const query::Source& source, const std::string& database) {
+Result<std::vector<std::string>> table_names(const scan::Source& source, const std::string& database) {
   return source.ask(&Admin::list_tables, database);
 }
 
-Result<std::vector<std::string>> view_names(const query::Source& source, const std::string& database) {
+Result<std::vector<std::string>> view_names(const scan::Source& source, const std::string& database) {
   return source.ask(
       [&](Admin&, Deadline until) { return client::list_view_names(source.connection, database, until); });
 }
@@ -42,23 +42,23 @@ void SqlCatalog::begin_statement() {
   missing_.reset();
   failure_.reset();
   warnings_.clear();
-  cut_ = std::make_shared<query::Cut>();
+  cut_ = std::make_shared<scan::Cut>();
   newest_.reset();
   cancelled_ = false;
 }
 
-std::shared_ptr<query::Cut> SqlCatalog::cut_of(const TableReference& table) const {
+std::shared_ptr<scan::Cut> SqlCatalog::cut_of(const TableReference& table) const {
   return table.travels() || table.table().path == newest_ ? nullptr : cut_;
 }
 
-std::shared_ptr<query::Cut> SqlCatalog::begin_scan(const TableReference& table) const {
+std::shared_ptr<scan::Cut> SqlCatalog::begin_scan(const TableReference& table) const {
   ++cut_->use_of(table.table().path).scans;
   return cut_of(table);
 }
 
 // A transaction keeps the columns that it first saw. Its scans fail if one of them has changed.
 Status SqlCatalog::fix_table(TableInfo& table) {
-  using Fact = query::Cut::Fact;
+  using Fact = scan::Cut::Fact;
   const std::string name = table.path.to_string();
   if (cut_->fix(Fact::kTableId, name, table.table_id.value) != table.table_id.value)
     return cut_->lose(table.path, "it was dropped since");
@@ -181,7 +181,7 @@ Result<std::optional<int64_t>> SqlCatalog::estimate_rows(const TableInfo& table)
     if (tables_.size() < 2) return std::optional<int64_t>();
     if (const auto known = estimates_.find(table.path); known != estimates_.end()) return known->second;
   }
-  const std::optional<int64_t> rows = query::estimate_table_rows(source_, table);
+  const std::optional<int64_t> rows = scan::estimate_table_rows(source_, table);
   const std::lock_guard lock(mutex_);
   return estimates_[table.path] = rows;
 }

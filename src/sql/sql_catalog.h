@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "model/table_info.h"
-#include "query/cut.h"
-#include "query/source.h"
+#include "scan/cut.h"
+#include "scan/source.h"
 #include "sql/ingest_warnings.h"
 #include "sql/sql_tokens.h"
 #include "sql/table_reference.h"
@@ -26,10 +26,10 @@ struct RetriedRows;
 class SqlCatalog {
  public:
   // `expander` is given only by a ViewExpander, for its own catalog.
-  SqlCatalog(const query::Source& source, std::string database, ViewExpander* expander = nullptr)
+  SqlCatalog(const scan::Source& source, std::string database, ViewExpander* expander = nullptr)
       : source_(source), database_(std::move(database)), shared_expander_(expander) {}
 
-  const query::Source& source() const { return source_; }
+  const scan::Source& source() const { return source_; }
   const std::string& database() const { return database_; }
   // Whether the last USE chose a catalog or schema of DuckDB. Unqualified names still reach database().
   bool uses_duckdb() const { return uses_duckdb_; }
@@ -47,8 +47,8 @@ class SqlCatalog {
   void begin_statement();
 
   // The cut of the running query. These three are only for the engine's thread, while no query runs.
-  const std::shared_ptr<query::Cut>& cut() const { return cut_; }
-  void set_cut(std::shared_ptr<query::Cut> cut) { cut_ = std::move(cut); }
+  const std::shared_ptr<scan::Cut>& cut() const { return cut_; }
+  void set_cut(std::shared_ptr<scan::Cut> cut) { cut_ = std::move(cut); }
   // Exempts the target of UPDATE or DELETE from the cut, until the next statement.
   void read_newest(model::TablePath table, bool deletes) {
     newest_ = std::move(table);
@@ -56,8 +56,8 @@ class SqlCatalog {
   }
   bool deletes_from(const model::TablePath& table) const { return deletes_ && table == newest_; }
   // Both return null if the table is read without the cut. begin_scan() also counts a scan of it.
-  std::shared_ptr<query::Cut> cut_of(const TableReference& table) const;
-  std::shared_ptr<query::Cut> begin_scan(const TableReference& table) const;
+  std::shared_ptr<scan::Cut> cut_of(const TableReference& table) const;
+  std::shared_ptr<scan::Cut> begin_scan(const TableReference& table) const;
 
   // These two apply USE, between statements.
   void use(std::string database);
@@ -101,13 +101,13 @@ class SqlCatalog {
   Status fix_table(model::TableInfo& table);
   Result<std::optional<model::NamedView>> fetch_view(const model::TablePath& path) const;
 
-  const query::Source& source_;
+  const scan::Source& source_;
   std::string database_;
   ViewExpander* const shared_expander_;
   bool uses_duckdb_ = false;
   std::atomic<bool> cancelled_ = false;
   RetriedRows* retried_rows_ = nullptr;
-  std::shared_ptr<query::Cut> cut_ = std::make_shared<query::Cut>();
+  std::shared_ptr<scan::Cut> cut_ = std::make_shared<scan::Cut>();
   std::optional<model::TablePath> newest_;
   bool deletes_ = false;
   std::mutex mutex_;

@@ -11,7 +11,7 @@
 
 #include "columnar/batch.h"
 #include "model/table_path.h"
-#include "query/source.h"
+#include "scan/source.h"
 #include "sql/bound_column.h"
 #include "sql/query_errors.h"
 
@@ -19,9 +19,9 @@ namespace strom::pgwire {
 struct WorkerRequest;
 }  // namespace strom::pgwire
 
-namespace strom::query {
+namespace strom::scan {
 class Cut;
-}  // namespace strom::query
+}  // namespace strom::scan
 
 namespace strom::sql {
 
@@ -77,7 +77,7 @@ class SqlEngine {
   // Starts the DuckDB instance that the next open() adopts, which takes most of the startup time.
   static Status preload();
   // `source` outlives the engine.
-  static Result<std::unique_ptr<SqlEngine>> open(const query::Source& source, const SqlOptions& options);
+  static Result<std::unique_ptr<SqlEngine>> open(const scan::Source& source, const SqlOptions& options);
   virtual ~SqlEngine() = default;
 
   // These two enclose each request of a sandbox that serves several. The options replace those of open(),
@@ -97,7 +97,7 @@ class SqlEngine {
   // PostgreSQL's catalog as this request's session sees it. Call it once per request, before its statement.
   virtual SystemCatalog& system_catalog(const pgwire::WorkerRequest& request) = 0;
   // Makes this the cut of the request's query, before any table is bound.
-  virtual void join_cut(std::shared_ptr<query::Cut> cut) = 0;
+  virtual void join_cut(std::shared_ptr<scan::Cut> cut) = 0;
   // Whether the query has failed because it could not read at its cut. Running it again may succeed.
   virtual bool has_lost_cut() const = 0;
   // These three serve the translation of a request's one query, so all calls see the same version of a table.

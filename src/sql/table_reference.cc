@@ -35,10 +35,10 @@ void forget_field_ids(model::DataType& type) {
   }
 }
 
-query::TimeRange range_of_comparison(const format::Comparison& comparison) {
+scan::TimeRange range_of_comparison(const format::Comparison& comparison) {
   using format::Operator;
   if (comparison.literals.empty()) return {};
-  query::TimeRange hull{.first_ms = INT64_MAX, .last_ms = INT64_MIN};
+  scan::TimeRange hull{.first_ms = INT64_MAX, .last_ms = INT64_MIN};
   for (const format::Value& literal : comparison.literals) {
     std::optional<int64_t> value;
     if (const auto* time = literal.get_if<format::Timestamp>()) value = time->millis;
@@ -157,41 +157,40 @@ format::Predicate TableReference::table_filter(const format::Predicate& filter) 
   return own;
 }
 
-query::TimeRange TableReference::value_range(const format::Predicate& filter, std::string_view column) const {
+scan::TimeRange TableReference::value_range(const format::Predicate& filter, std::string_view column) const {
   if (const auto* comparison = std::get_if<format::Comparison>(&filter.node)) {
     const bool of_column = comparison->column && scanned_name(*comparison->column) == column;
-    return of_column ? range_of_comparison(*comparison) : query::TimeRange();
+    return of_column ? range_of_comparison(*comparison) : scan::TimeRange();
   }
   if (const auto* all = std::get_if<format::AllOf>(&filter.node)) {
-    query::TimeRange common;
+    scan::TimeRange common;
     for (const format::Predicate& part : all->parts) {
-      const query::TimeRange range = value_range(part, column);
+      const scan::TimeRange range = value_range(part, column);
       common = {std::max(common.first_ms, range.first_ms), std::min(common.last_ms, range.last_ms)};
     }
     return common;
   }
-  std::optional<query::TimeRange> hull;
+  std::optional<scan::TimeRange> hull;
   for (const format::Predicate& part : std::get<format::AnyOf>(filter.node).parts) {
-    const query::TimeRange range = value_range(part, column);
-    hull = hull ? query::TimeRange{std::min(hull->first_ms, range.first_ms),
-                                   std::max(hull->last_ms, range.last_ms)}
+    const scan::TimeRange range = value_range(part, column);
+    hull = hull ? scan::TimeRange{std::min(hull->first_ms, range.first_ms),
+                                  std::max(hull->last_ms, range.last_ms)}
                 : range;
   }
-  return hull.value_or(query::TimeRange());
+  return hull.value_or(scan::TimeRange());
 }
 
-query::ScanRequest TableReference::request(const std::vector<size_t>& columns,
-                                           const format::Predicate& filter,
-                                           const std::set<size_t>& tested) const {
-  query::ScanRequest request = request_;
+scan::ScanRequest TableReference::request(const std::vector<size_t>& columns, const format::Predicate& filter,
+                                          const std::set<size_t>& tested) const {
+  scan::ScanRequest request = request_;
   for (const size_t column : columns) request.columns.push_back(scanned_name(column));
   request.filter = table_filter(filter);
   for (const std::string_view name : kMetadataColumns) {
     if (table().schema.find(name) != nullptr) continue;
-    const query::TimeRange range = value_range(filter, name);
+    const scan::TimeRange range = value_range(filter, name);
     if (name == columnar::kTimestampColumn) request.timestamps = range;
     if (name == columnar::kOffsetColumn) request.first_offset = std::max<int64_t>(range.first_ms, 0);
-    if (range != query::TimeRange()) request.compared_columns.emplace(name);
+    if (range != scan::TimeRange()) request.compared_columns.emplace(name);
     if (std::ranges::any_of(tested, [&](size_t column) { return scanned_name(column) == name; }))
       request.tested_columns.emplace(name);
   }

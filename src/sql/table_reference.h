@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "columnar/batch.h"
-#include "query/scan_request.h"
+#include "scan/scan_request.h"
 
 namespace strom::sql {
 
@@ -42,8 +42,8 @@ class TableReference {
 
   // The scan of these columns. The positions, also those in the filter, refer to schema(). Its batches must
   // pass through with_change_names(). `tested` are the columns that the statement's conditions depend on.
-  query::ScanRequest request(const std::vector<size_t>& columns, const format::Predicate& filter,
-                             const std::set<size_t>& tested = {}) const;
+  scan::ScanRequest request(const std::vector<size_t>& columns, const format::Predicate& filter,
+                            const std::set<size_t>& tested = {}) const;
 
  private:
   TableReference(model::TableInfo table, View view);
@@ -51,9 +51,9 @@ class TableReference {
   std::string scanned_name(size_t column) const;
   format::Predicate table_filter(const format::Predicate& filter) const;
   // The values that the filter allows for a system column; a time is in milliseconds.
-  query::TimeRange value_range(const format::Predicate& filter, std::string_view column) const;
+  scan::TimeRange value_range(const format::Predicate& filter, std::string_view column) const;
 
-  query::ScanRequest request_;
+  scan::ScanRequest request_;
   View view_;
   model::Schema schema_;
 };

@@ -39,7 +39,7 @@ struct WorkerCall {
   const std::string& parameters;  // The bytes that the parent has passed to submit().
   // A sandbox with the request's database and time zone, and without any state of earlier requests.
   SqlEngine& engine;
-  const query::Source& source;  // Its warn() reaches the client as a kWarning frame.
+  const scan::Source& source;  // Its warn() reaches the client as a kWarning frame.
   WorkerOutput& out;
   std::function<void()> begin_write;                   // single_statement() calls it.
   std::function<Status()> check_stopped;               // It fails once a write has been told to stop.

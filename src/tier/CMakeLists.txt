@@ -1,4 +1,4 @@
-strom_module(tier PCH lake DEPS base async model format fs s3 vault client lake columnar)
+strom_module(tier PCH lake DEPS base async model format fs objectstore backup_copy client lake columnar)
 foreach(format IN ITEMS iceberg paimon)
   if(TARGET strom_${format})
     target_link_libraries(strom_tier PRIVATE strom_${format})

@@ -11,23 +11,23 @@
 #include "lake/file_store.h"
 #include "model/store_option_names.h"
 #include "model/store_settings.h"
-#include "s3/aws_transport.h"
-#include "s3/s3_file_system.h"
-#include "s3/signer.h"
+#include "objectstore/aws_transport.h"
+#include "objectstore/s3_file_system.h"
+#include "objectstore/signer.h"
 
 namespace strom::tier {
 namespace {
 
 constexpr size_t kMaxKeptTransports = 16;
 
-s3::Request request_to_sign(const webclient::HttpRequest& request) {
+objectstore::Request request_to_sign(const webclient::HttpRequest& request) {
   const size_t start = request.url.find("://") + 3;
   const size_t path = std::min(request.url.find('/', start), request.url.size());
   const std::string authority = request.url.substr(start, path - start);
-  s3::Request result{.method = request.method(),
-                     .target = request.url.substr(path),
-                     .headers = {{"host", authority.substr(authority.rfind('@') + 1)}},
-                     .body = Slice::own(request.body.value_or(""))};
+  objectstore::Request result{.method = request.method(),
+                              .target = request.url.substr(path),
+                              .headers = {{"host", authority.substr(authority.rfind('@') + 1)}},
+                              .body = Slice::own(request.body.value_or(""))};
   for (const std::string& header : request.headers) {
     const size_t colon = header.find(": ");
     STROM_CHECK(colon != std::string::npos, "a header has no value");
@@ -65,12 +65,12 @@ class AwsCloud final : public lake::Cloud, public std::enable_shared_from_this<A
   }
 
   Status sign(webclient::HttpRequest& request, const model::Properties& options) override {
-    s3::Signer* signer = STROM_TRY(open_signer());
-    s3::Request plain = request_to_sign(request);
+    objectstore::Signer* signer = STROM_TRY(open_signer());
+    objectstore::Request plain = request_to_sign(request);
     plain.service = setting_or(options, "rest.signing-name", "execute-api");
     const std::string region = setting_or(options, "rest.signing-region", signer->config().region);
     async::EventLoop& loop = runtime_.loop(0);
-    const s3::Headers headers =
+    const objectstore::Headers headers =
         STROM_TRY(async::run_blocking(loop, [&] { return signer->sign(loop, std::move(plain), region); }));
     request.headers.clear();
     for (const auto& [name, value] : headers) request.headers.push_back(fmt::format("{}: {}", name, value));
@@ -80,19 +80,19 @@ class AwsCloud final : public lake::Cloud, public std::enable_shared_from_this<A
   void pause(std::chrono::milliseconds time) override { std::this_thread::sleep_for(time); }
 
  private:
-  Result<s3::Config> config_with(const model::Properties& options) const {
+  Result<objectstore::Config> config_with(const model::Properties& options) const {
     model::Properties settings = store_;
     if (const std::string* region = options.find("rest.signing-region");
         region != nullptr && !settings.contains("s3.region"))
       settings.set("s3.region", *region);
     // The process's web identity token must not go to an endpoint that a catalog has named.
-    const s3::Endpoint sts = STROM_TRY(s3::Config::of_warehouse(settings)).sts_endpoint;
+    const objectstore::Endpoint sts = STROM_TRY(objectstore::Config::of_warehouse(settings)).sts_endpoint;
     // The server's own identity stays with the endpoint that is configured for it.
     if (const model::Properties own = model::own_store_settings(options);
         own.contains("s3.access-key") || !store_.contains("s3.endpoint")) {
       for (const auto& [key, value] : own) settings.set(key, value);
     }
-    s3::Config config = STROM_TRY(s3::Config::of_warehouse(settings));
+    objectstore::Config config = STROM_TRY(objectstore::Config::of_warehouse(settings));
     config.sts_endpoint = config.web_identity ? sts : config.endpoint;
     if (config.credentials) config.credentials->session_token = setting_or(options, "s3.session-token");
     return config;
@@ -100,7 +100,7 @@ class AwsCloud final : public lake::Cloud, public std::enable_shared_from_this<A
 
   // What `options` add to the configured settings comes from a REST catalog or from the cluster. It counts
   // only with a login of its own, because an endpoint would otherwise get the process's bearer tokens.
-  Result<s3::Config> config_with(StoreKind kind, const model::Properties& options) const {
+  Result<objectstore::Config> config_with(StoreKind kind, const model::Properties& options) const {
     if (kind == StoreKind::kS3) return config_with(options);
     const model::Properties configured = model::own_store_settings(catalog_);
     const model::Properties given = model::own_store_settings(options);
@@ -108,47 +108,48 @@ class AwsCloud final : public lake::Cloud, public std::enable_shared_from_this<A
     for (const auto& [key, value] : given) {
       if (setting_or(configured, key) != value) added.set(key, value);
     }
-    if (!model::has_store_login(added, kind)) return s3::Config::of_warehouse(store_, kind);
+    if (!model::has_store_login(added, kind)) return objectstore::Config::of_warehouse(store_, kind);
     model::Properties settings = store_;
     model::override_store_settings(settings, added);
     std::vector<OptionSetting> all;
     for (const auto& [key, value] : settings) all.push_back({key, value, "the vended credentials"});
     const auto without_logins = [](const char* name) {
-      return std::string_view(name) == "AWS_CA_BUNDLE" ? s3::process_environment(name) : std::string();
+      return std::string_view(name) == "AWS_CA_BUNDLE" ? objectstore::process_environment(name)
+                                                       : std::string();
     };
-    return s3::Config::from(STROM_TRY(Options::from_settings(all)), without_logins, kind);
+    return objectstore::Config::from(STROM_TRY(Options::from_settings(all)), without_logins, kind);
   }
 
-  Result<std::shared_ptr<s3::Transport>> transport_for(const s3::Config& config) {
+  Result<std::shared_ptr<objectstore::Transport>> transport_for(const objectstore::Config& config) {
     const std::scoped_lock lock(mutex_);
     const std::string key = fmt::format("{} {} {} {}", object_store(config.kind).name, config.endpoint.url(),
                                         config.sts_endpoint.url(), config.region);
     if (const auto known = transports_.find(key); known != transports_.end()) return known->second;
-    std::shared_ptr<s3::Transport> transport = STROM_TRY(s3::make_aws_transport(config));
+    std::shared_ptr<objectstore::Transport> transport = STROM_TRY(objectstore::make_aws_transport(config));
     if (transports_.size() == kMaxKeptTransports) transports_.erase(transports_.begin());
     transports_.emplace(key, transport);
     return transport;
   }
 
   Result<std::unique_ptr<fs::FileSystem>> open_objects(StoreKind kind, const model::Properties& options) {
-    s3::Config config = STROM_TRY(config_with(kind, options));
+    objectstore::Config config = STROM_TRY(config_with(kind, options));
     auto transport = STROM_TRY(transport_for(config));
-    auto files = s3::S3FileSystem::open(runtime_, "/", std::move(config), std::move(transport));
+    auto files = objectstore::S3FileSystem::open(runtime_, "/", std::move(config), std::move(transport));
     if (files.ok()) (*files)->use_budget(process_transfer_budget());
     return files;
   }
 
-  Result<s3::Signer*> open_signer() {
+  Result<objectstore::Signer*> open_signer() {
     if (const std::scoped_lock lock(mutex_); signer_ != nullptr) return signer_.get();
-    s3::Config config = STROM_TRY(config_with(catalog_));
+    objectstore::Config config = STROM_TRY(config_with(catalog_));
     if (const std::string key = setting_or(catalog_, "rest.access-key-id"); !key.empty()) {
-      config.credentials = s3::Credentials{key, setting_or(catalog_, "rest.secret-access-key"),
-                                           setting_or(catalog_, "rest.session-token")};
+      config.credentials = objectstore::Credentials{key, setting_or(catalog_, "rest.secret-access-key"),
+                                                    setting_or(catalog_, "rest.session-token")};
     }
     auto transport = STROM_TRY(transport_for(config));
     const std::scoped_lock lock(mutex_);
     if (signer_ == nullptr)
-      signer_ = std::make_unique<s3::Signer>(runtime_, std::move(config), std::move(transport));
+      signer_ = std::make_unique<objectstore::Signer>(runtime_, std::move(config), std::move(transport));
     return signer_.get();
   }
 
@@ -156,9 +157,9 @@ class AwsCloud final : public lake::Cloud, public std::enable_shared_from_this<A
   const model::Properties store_;
   const model::Properties catalog_;
   std::mutex mutex_;  // guards the rest
-  std::map<std::string, std::shared_ptr<s3::Transport>> transports_;
+  std::map<std::string, std::shared_ptr<objectstore::Transport>> transports_;
   std::map<std::vector<model::Properties::Entry>, std::weak_ptr<lake::Store>> stores_;
-  std::unique_ptr<s3::Signer> signer_;
+  std::unique_ptr<objectstore::Signer> signer_;
 };
 
 }  // namespace

@@ -1,10 +1,10 @@
 #include "tier/lake_rebase.h"
 
 #include "async/run_blocking.h"
+#include "backup_copy/vault.h"
 #include "lake/table_copies.h"
 #include "model/lake_path.h"
 #include "tier/sighting.h"
-#include "vault/vault.h"
 
 namespace strom::tier {
 
@@ -13,7 +13,7 @@ namespace {
 // Reads the lake files of a backup copy by their original paths.
 class CopiedLakeFiles final : public lake::Store {
  public:
-  CopiedLakeFiles(async::Runtime& runtime, const vault::Vault& copy, const model::LakeRebase& request)
+  CopiedLakeFiles(async::Runtime& runtime, const backup_copy::Vault& copy, const model::LakeRebase& request)
       : runtime_(runtime), copy_(copy), request_(request) {}
 
   Result<std::optional<Buffer>> read(const std::string& path) override {
@@ -52,7 +52,7 @@ class CopiedLakeFiles final : public lake::Store {
   }
 
   async::Runtime& runtime_;
-  const vault::Vault& copy_;
+  const backup_copy::Vault& copy_;
   const model::LakeRebase& request_;
 };
 
@@ -70,8 +70,8 @@ Result<model::LakeRebased> import_lake_table(async::Runtime& runtime, const mode
   for (const auto& [key, value] : options) {
     if (!key.starts_with("datalake.")) settings.push_back({key, value, "the configuration"});
   }
-  const vault::Vault copy =
-      STROM_TRY(vault::Vault::open(runtime, request.copy, STROM_TRY(Options::from_settings(settings))));
+  const backup_copy::Vault copy =
+      STROM_TRY(backup_copy::Vault::open(runtime, request.copy, STROM_TRY(Options::from_settings(settings))));
   CopiedLakeFiles files(runtime, copy, request);
   return catalog.copies()->import(request, files);
 }

@@ -5,7 +5,7 @@
 
 #include "model/store_option_names.h"
 #include "model/store_settings.h"
-#include "s3/token.h"
+#include "objectstore/token.h"
 
 namespace strom::tier {
 
@@ -88,9 +88,9 @@ class VendedStore final : public lake::Store {
   }
 
   Opened open(const fs::AccessToken& token) const {
-    const s3::Config issued =
-        STROM_TRY(s3::config_of_token(token, [](const char*) { return std::string(); }));
-    const s3::Credentials keys = issued.credentials.value_or(s3::Credentials());
+    const objectstore::Config issued =
+        STROM_TRY(objectstore::config_of_token(token, [](const char*) { return std::string(); }));
+    const objectstore::Credentials keys = issued.credentials.value_or(objectstore::Credentials());
     model::Properties options = catalog_;
     if (issued.kind == StoreKind::kAzure) {
       options.set("adls.token", keys.session_token);
@@ -124,7 +124,8 @@ bool lacks_store_keys(model::LakeFormat format, const model::Properties& options
   if (catalog.contains("uri") || !kind) return false;
   const model::Properties store = model::store_settings(options, format);
   const auto are_unset = [](std::initializer_list<const char*> variables) {
-    return std::ranges::all_of(variables, [](auto name) { return s3::process_environment(name).empty(); });
+    return std::ranges::all_of(variables,
+                               [](auto name) { return objectstore::process_environment(name).empty(); });
   };
   if (model::has_store_login(store, *kind)) return false;
   if (kind == StoreKind::kOss) return are_unset({"OSS_ACCESS_KEY_ID"});

@@ -6,8 +6,8 @@
 #include "iceberg/catalog.h"
 #include "model/store_option_names.h"
 #include "model/store_settings.h"
+#include "objectstore/config.h"
 #include "paimon/catalog.h"
-#include "s3/config.h"
 #include "tier/aws_cloud.h"
 #include "tier/vended_store.h"
 
@@ -21,7 +21,7 @@ constexpr std::chrono::seconds kCatalogRequestTimeout{60};
 std::string endpoint_of(model::LakeFormat format, const model::Properties& options,
                         const model::Properties& catalog) {
   const model::Properties store = model::store_settings(options, format);
-  const auto config = s3::Config::of_warehouse(store);
+  const auto config = objectstore::Config::of_warehouse(store);
   const std::string uri = model::setting_or(catalog, "uri");
   std::string endpoint =
       fmt::format("{} {}", config.ok() ? config->endpoint.url() : "", uri.substr(uri.rfind('@') + 1));

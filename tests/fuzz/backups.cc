@@ -1,10 +1,10 @@
 #include "tests/fuzz/backups.h"
 
+#include "backup_copy/survey.h"
 #include "base/crc32c.h"
 #include "base/endian.h"
 #include "model/node_paths.h"
 #include "server/backup/descriptor_files.h"
-#include "vault/survey.h"
 
 namespace strom::fuzz {
 
@@ -47,26 +47,26 @@ std::vector<Buffer> backup_archive_seeds() {
 }
 
 void copy_checkpoints(ByteView input) {
-  (void)vault::Checkpoint::parse(input);
+  (void)backup_copy::Checkpoint::parse(input);
   Buffer bytes(input.begin(), input.end());
   if (bytes.size() < sizeof(uint32_t)) return;
   const size_t covered = bytes.size() - sizeof(uint32_t);
   store_le(bytes.data() + covered, crc32c(input.first(covered)));
-  const auto checkpoint = vault::Checkpoint::parse(bytes);
+  const auto checkpoint = backup_copy::Checkpoint::parse(bytes);
   if (!checkpoint.ok()) return;
-  STROM_CHECK(vault::Checkpoint::parse(checkpoint->encode()).value() == *checkpoint,
+  STROM_CHECK(backup_copy::Checkpoint::parse(checkpoint->encode()).value() == *checkpoint,
               "a copy's checkpoint changes when it is written again");
-  for (const vault::File* file : checkpoint->all_files()) {
+  for (const backup_copy::File* file : checkpoint->all_files()) {
     STROM_CHECK(file->object.starts_with("files/") && !file->object.contains("/../"),
                 "an object is outside the copy");
   }
-  (void)vault::tables_of(checkpoint->nodes);
+  (void)backup_copy::tables_of(checkpoint->nodes);
 }
 
 std::vector<Buffer> copy_checkpoint_seeds() {
   const model::TablePath path{"db", "t"};
   const model::TableId id(7);
-  vault::Checkpoint checkpoint;
+  backup_copy::Checkpoint checkpoint;
   checkpoint.time = checkpoint.recovery_point = model::Timestamp(5);
   const Buffer empty = checkpoint.encode();
   checkpoint.roots = {"s3://b/r"};
@@ -75,10 +75,10 @@ std::vector<Buffer> copy_checkpoint_seeds() {
       {model::node_paths::schema(path, model::SchemaId(1)),
        R"({"version":1,"columns":[{"name":"k","data_type":{"type":"INTEGER"},"id":0}],"highest_field_id":0})"},
       {model::node_paths::table_assignment(id), R"({"version":1,"buckets":{"0":[0]}})"}};
-  checkpoint.files = {vault::File{"s3://b/r/log/a b", "files/1/2", {3, 4}, 5}};
-  checkpoint.tables = {
-      vault::TableCopy{path, id, checkpoint.files,
-                       vault::LakeCopy{model::LakeFormat::kIceberg, "", 1, "{}", checkpoint.files}}};
+  checkpoint.files = {backup_copy::File{"s3://b/r/log/a b", "files/1/2", {3, 4}, 5}};
+  checkpoint.tables = {backup_copy::TableCopy{
+      path, id, checkpoint.files,
+      backup_copy::LakeCopy{model::LakeFormat::kIceberg, "", 1, "{}", checkpoint.files}}};
   return {empty, checkpoint.encode()};
 }
 

@@ -1,6 +1,6 @@
 #include "tests/fuzz/pipelines.h"
 
-#include "ingest/cluster/state.h"
+#include "ingest/table_mirror/state.h"
 #include "model/mirror.h"
 #include "model/pipeline_rules.h"
 #include "model/pipeline_status.h"
@@ -37,9 +37,10 @@ void pipeline_documents(ByteView input) {
   (void)read_pipeline_document<model::MirrorOrders>(text);
   (void)read_pipeline_document<model::PromotionRequest>(text);
   (void)read_pipeline_document<model::PromotionResult>(text);
-  if (const auto tables = ingest::cluster::parse_states(text); tables.ok()) {
-    STROM_CHECK(ingest::cluster::parse_states(ingest::cluster::states_to_json(*tables)).value() == *tables,
-                "the state of mirrored tables changes when it is written");
+  if (const auto tables = ingest::table_mirror::parse_states(text); tables.ok()) {
+    STROM_CHECK(
+        ingest::table_mirror::parse_states(ingest::table_mirror::states_to_json(*tables)).value() == *tables,
+        "the state of mirrored tables changes when it is written");
   }
   (void)read_pipeline_document<model::VerifyRequests>(text);
   (void)read_pipeline_document<model::IngestJobResult>(text);
@@ -66,9 +67,9 @@ std::vector<Buffer> pipeline_document_seeds() {
       .lag = Millis(1),
       .warnings = {{"code", "message"}}};
   const model::Promotion promotion{.final_offsets = {{"0", 1}}, .late = {{"0", 1, 2}}};
-  const ingest::cluster::TableState mirrored{
+  const ingest::table_mirror::TableState mirrored{
       .target = "c.t", .gaps = {{"0", 1, 2}}, .partitions = {{"p", {1, "positions", {{.next = 3}}}}}};
-  return {seed({}, ingest::cluster::states_to_json({{"d.t", mirrored}})),
+  return {seed({}, ingest::table_mirror::states_to_json({{"d.t", mirrored}})),
           seed({}, "move/00000000000000ff/sealed"),
           seed({}, model::MirrorOrders{1, {{"d.s", 1}}, {{"d.t", promotion}}}.to_json()),
           seed({}, model::PromotionResult{"id", true, {{"t", "d.t", "promoted", "", promotion}}}.to_json()),

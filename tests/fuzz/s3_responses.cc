@@ -1,39 +1,43 @@
 #include "tests/fuzz/s3_responses.h"
 
 #include "base/strings.h"
-#include "s3/oauth.h"
-#include "s3/protocol.h"
-#include "s3/responses.h"
-#include "s3/token.h"
+#include "objectstore/oauth.h"
+#include "objectstore/protocol.h"
+#include "objectstore/responses.h"
+#include "objectstore/token.h"
 
 namespace strom::fuzz {
 
 void s3_responses(ByteView input) {
   const std::string_view text = as_text(input);
-  (void)s3::parse_listing(text);
-  (void)s3::parse_listing(text, s3::Paging::kMarkers);
-  (void)s3::parse_blob_listing(text);
-  (void)s3::parse_gcs_listing(text);
-  (void)s3::google_token_request(text, std::nullopt, 0);
-  if (const auto token = s3::parse_oauth_token(text, 0); token.ok())
+  (void)objectstore::parse_listing(text);
+  (void)objectstore::parse_listing(text, objectstore::Paging::kMarkers);
+  (void)objectstore::parse_blob_listing(text);
+  (void)objectstore::parse_gcs_listing(text);
+  (void)objectstore::google_token_request(text, std::nullopt, 0);
+  if (const auto token = objectstore::parse_oauth_token(text, 0); token.ok())
     STROM_CHECK(token->expires_ms > 0 && !token->session_token.contains('\n'), "'{}' is accepted", text);
-  if (const auto url = s3::parse_url(text); url.ok())
-    STROM_CHECK(s3::parse_url(url->text()).value().text() == url->text(), "'{}' does not round-trip", text);
-  (void)s3::parse_credentials(text);
-  (void)s3::parse_timestamp(text);
+  if (const auto url = objectstore::parse_url(text); url.ok())
+    STROM_CHECK(objectstore::parse_url(url->text()).value().text() == url->text(), "'{}' does not round-trip",
+                text);
+  (void)objectstore::parse_credentials(text);
+  (void)objectstore::parse_timestamp(text);
   (void)form_decode(text);
-  (void)s3::describe_failure({.status = 400, .body = Buffer(input.begin(), input.end())});
+  (void)objectstore::describe_failure({.status = 400, .body = Buffer(input.begin(), input.end())});
   const std::string setting(text.substr(text.rfind('}') + 1));
   const fs::AccessToken token{.token = std::string(text.substr(0, text.size() - setting.size())),
                               .settings = {{"fs.s3a.endpoint", setting}}};
-  if (const auto config = s3::config_of_token(token, [](const char*) { return std::string(); }); config.ok())
+  if (const auto config = objectstore::config_of_token(token, [](const char*) { return std::string(); });
+      config.ok())
     STROM_CHECK(config->credentials && !config->credentials->secret_key.empty(), "'{}' is accepted", text);
-  if (const auto range = s3::parse_content_range(text))
+  if (const auto range = objectstore::parse_content_range(text))
     STROM_CHECK(range->first < range->size, "'{}' is accepted", text);
-  if (const auto endpoint = s3::parse_endpoint(text); endpoint.ok())
-    STROM_CHECK(s3::parse_endpoint(endpoint->url()).value() == *endpoint, "'{}' does not round-trip", text);
-  if (const auto location = s3::parse_location(text); location.ok())
-    STROM_CHECK(s3::parse_location(location->uri()).value() == *location, "'{}' does not round-trip", text);
+  if (const auto endpoint = objectstore::parse_endpoint(text); endpoint.ok())
+    STROM_CHECK(objectstore::parse_endpoint(endpoint->url()).value() == *endpoint, "'{}' does not round-trip",
+                text);
+  if (const auto location = objectstore::parse_location(text); location.ok())
+    STROM_CHECK(objectstore::parse_location(location->uri()).value() == *location, "'{}' does not round-trip",
+                text);
   STROM_CHECK(form_decode(percent_encode(text)) == text, "'{}' does not round-trip", text);
 }
 

@@ -2,9 +2,9 @@
 // by `|`. Each value must be refused or become a row of the table's types, after few changes of the table.
 #include "tests/fuzz/topic_records.h"
 
-#include "ingest/mirror/fetch_log.h"
-#include "ingest/mirror/topic_state.h"
 #include "ingest/topic/mapper.h"
+#include "ingest/topic_mirror/fetch_log.h"
+#include "ingest/topic_mirror/topic_state.h"
 #include "text/json_value.h"
 
 namespace strom::fuzz {
@@ -64,10 +64,12 @@ void topic_avro(ByteView input) { map_records(input, "registry", SchemaType::kAv
 void topic_protobuf(ByteView input) { map_records(input, "registry", SchemaType::kProtobuf); }
 
 void topic_mirror(ByteView input) {
-  ingest::mirror::FetchLog().read(as_text(input));
-  const auto topics = ingest::mirror::parse_mirrored_topics(as_text(input));
+  ingest::topic_mirror::FetchLog().read(as_text(input));
+  const auto topics = ingest::topic_mirror::parse_mirrored_topics(as_text(input));
   if (!topics.ok()) return;
-  STROM_CHECK(ingest::mirror::parse_mirrored_topics(ingest::mirror::mirrored_topics_to_json(*topics)).ok());
+  STROM_CHECK(
+      ingest::topic_mirror::parse_mirrored_topics(ingest::topic_mirror::mirrored_topics_to_json(*topics))
+          .ok());
 }
 
 std::vector<Buffer> topic_mirror_seeds() {

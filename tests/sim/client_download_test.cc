@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "client/log_scanner.h"
-#include "s3/token.h"
+#include "objectstore/token.h"
 #include "tests/sim/inspector.h"
 #include "tests/sim/object_store.h"
 #include "tests/sim/seeds.h"
@@ -42,8 +42,8 @@ class DownloadWorld {
     client::ConnectionOptions options{.servers = {{kServer, 9123}}};
     options.file_systems = [this](async::Runtime&, const std::string&, const fs::AccessToken& token) {
       ++tokens;
-      return store.open(*client_,
-                        s3::config_of_token(token, [](const char*) { return std::string(); }).value());
+      return store.open(
+          *client_, objectstore::config_of_token(token, [](const char*) { return std::string(); }).value());
     };
     const auto connection = run(client::Connection::open(*client_, loop(), options, deadline())).value();
     const client::ScanOptions small{.request_bytes = 2000,

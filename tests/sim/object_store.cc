@@ -2,7 +2,7 @@
 
 #include "async/sim_net.h"
 #include "base/strings.h"
-#include "s3/s3_file_system.h"
+#include "objectstore/s3_file_system.h"
 
 namespace strom::sim {
 
@@ -14,19 +14,19 @@ constexpr std::chrono::milliseconds kStoreTimeout(300);
 }  // namespace
 
 // A crashed process sends nothing more.
-class SimObjectStore::Link final : public s3::Transport {
+class SimObjectStore::Link final : public objectstore::Transport {
  public:
   Link(SimObjectStore& store, async::SimRuntime& process) : store_(store), process_(process) {}
 
-  Cancel send(s3::Request request, Done<s3::Response> done) override {
+  Cancel send(objectstore::Request request, Done<objectstore::Response> done) override {
     if (process_.crashed()) {
-      done(s3::Response{.status = 403});
+      done(objectstore::Response{.status = 403});
     } else {
       store_.send(process_.machine_name(), std::move(request), std::move(done));
     }
     return [] {};
   }
-  void find_credentials(Done<s3::Credentials> done) override {
+  void find_credentials(Done<objectstore::Credentials> done) override {
     store_.store_.find_credentials(std::move(done));
   }
 
@@ -38,14 +38,15 @@ class SimObjectStore::Link final : public s3::Transport {
 SimObjectStore::SimObjectStore(async::SimWorld& world)
     : world_(world), runtime_(world.add_machine(kMachine).boot()), store_(*runtime_) {}
 
-Result<std::unique_ptr<fs::FileSystem>> SimObjectStore::open(async::SimRuntime& process, s3::Config config) {
+Result<std::unique_ptr<fs::FileSystem>> SimObjectStore::open(async::SimRuntime& process,
+                                                             objectstore::Config config) {
   config.request_timeout = kStoreTimeout;
-  return s3::S3FileSystem::open(process, fmt::format("{}root", kStoreUri), std::move(config),
-                                std::make_shared<Link>(*this, process));
+  return objectstore::S3FileSystem::open(process, fmt::format("{}root", kStoreUri), std::move(config),
+                                         std::make_shared<Link>(*this, process));
 }
 
-void SimObjectStore::send(const std::string& machine, s3::Request request, Done done) {
-  using Fault = s3::SimulatedStore::Fault;
+void SimObjectStore::send(const std::string& machine, objectstore::Request request, Done done) {
+  using Fault = objectstore::SimulatedStore::Fault;
   const std::string uri = "s3:/" + form_decode(request.target);
   const async::Duration travel = travel_time ? travel_time(request.method, uri) : async::Duration(0);
   if (before_write && request.method == "PUT") before_write(machine, uri);
@@ -69,22 +70,25 @@ void SimObjectStore::send(const std::string& machine, s3::Request request, Done 
   deliver_after(std::chrono::milliseconds(delay.count()), std::move(request), std::move(done));
 }
 
-void SimObjectStore::deliver_after(async::Duration delay, s3::Request request, Done done) {
-  using Fault = s3::SimulatedStore::Fault;
+void SimObjectStore::deliver_after(async::Duration delay, objectstore::Request request, Done done) {
+  using Fault = objectstore::SimulatedStore::Fault;
   if (delay == async::Duration(0)) return deliver(std::move(request), Fault::kNone, std::move(done));
   world_.schedule(world_.now() + delay, [this, request = std::move(request), done = std::move(done)] {
     deliver(request, Fault::kNone, done);
   });
 }
 
-void SimObjectStore::deliver(s3::Request request, s3::SimulatedStore::Fault fault, Done done) {
-  using Fault = s3::SimulatedStore::Fault;
+void SimObjectStore::deliver(objectstore::Request request, objectstore::SimulatedStore::Fault fault,
+                             Done done) {
+  using Fault = objectstore::SimulatedStore::Fault;
   if (request.method == "DELETE" && fault != Fault::kRefused && fault != Fault::kThrottled)
     before_delete("s3:/" + form_decode(request.target));
-  store_.faults = [fault](const s3::Request&) { return fault; };
+  store_.faults = [fault](const objectstore::Request&) { return fault; };
   const bool reads = read_status && (request.method == "GET" || request.method == "HEAD");
   if (const int status = reads ? read_status("s3:/" + form_decode(request.target)) : 0; status != 0)
-    done = [status, answer = std::move(done)](const auto&) { answer(s3::Response{.status = status}); };
+    done = [status, answer = std::move(done)](const auto&) {
+      answer(objectstore::Response{.status = status});
+    };
   store_.send(std::move(request), std::move(done));
   store_.requests.clear();
 }

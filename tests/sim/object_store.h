@@ -8,7 +8,7 @@
 
 #include "async/sim.h"
 #include "fs/file_system.h"
-#include "s3/simulated_store_testing.h"
+#include "objectstore/simulated_store_testing.h"
 
 namespace strom::sim {
 
@@ -20,8 +20,8 @@ class SimObjectStore {
   explicit SimObjectStore(async::SimWorld& world);
 
   // Remote storage for one process, rooted at s3://bucket/root.
-  Result<std::unique_ptr<fs::FileSystem>> open(async::SimRuntime& process,
-                                               s3::Config config = s3::SimulatedStore::config());
+  Result<std::unique_ptr<fs::FileSystem>> open(
+      async::SimRuntime& process, objectstore::Config config = objectstore::SimulatedStore::config());
 
   // --- faults; they nest
   void begin_outage() { ++outages_; }
@@ -53,14 +53,14 @@ class SimObjectStore {
 
  private:
   class Link;
-  using Done = s3::Transport::Done<s3::Response>;
-  void send(const std::string& machine, s3::Request request, Done done);
-  void deliver_after(async::Duration delay, s3::Request request, Done done);
-  void deliver(s3::Request request, s3::SimulatedStore::Fault fault, Done done);
+  using Done = objectstore::Transport::Done<objectstore::Response>;
+  void send(const std::string& machine, objectstore::Request request, Done done);
+  void deliver_after(async::Duration delay, objectstore::Request request, Done done);
+  void deliver(objectstore::Request request, objectstore::SimulatedStore::Fault fault, Done done);
 
   async::SimWorld& world_;
   std::unique_ptr<async::SimRuntime> runtime_;
-  s3::SimulatedStore store_;
+  objectstore::SimulatedStore store_;
   int outages_ = 0;
   int error_periods_ = 0;
   std::optional<CrashPoint> crash_point_;

@@ -17,8 +17,8 @@ constexpr size_t kConcurrentTableSurveys = 4;
 // One checkpoint of the backup.
 struct ClusterState {
   model::Timestamp time;
-  vault::Nodes nodes;
-  std::map<model::TableId, vault::TableNodes> tables;
+  backup_copy::Nodes nodes;
+  std::map<model::TableId, backup_copy::TableNodes> tables;
 };
 
 class StateCapture {
@@ -26,7 +26,7 @@ class StateCapture {
   explicit StateCapture(CaptureContext context) : context_(std::move(context)) {}
 
   Result<CapturedState> run(const client::HoldResponse& cluster) {
-    vault::Checkpoint& checkpoint = captured_.checkpoint;
+    backup_copy::Checkpoint& checkpoint = captured_.checkpoint;
     checkpoint.cluster = cluster.cluster;
     checkpoint.roots = cluster.roots;
     checkpoint.backup_dir = cluster.backup_dir;
@@ -35,11 +35,12 @@ class StateCapture {
       if (attempt_ > kCaptureAttempts) return pending_.begin()->second;
       STROM_TRY(attempt());
     }
-    std::ranges::sort(checkpoint.tables, {}, &vault::TableCopy::id);
+    std::ranges::sort(checkpoint.tables, {}, &backup_copy::TableCopy::id);
     // The backup's own recovery points may be later, because its rounds leave out diskless tables.
-    for (const vault::TableCopy& table : checkpoint.tables) {
-      vault::set_counter(checkpoint.nodes, fmt::format("{}/{}", model::node_paths::kRecoveryPoints, table.id),
-                         checkpoint.recovery_point.value);
+    for (const backup_copy::TableCopy& table : checkpoint.tables) {
+      backup_copy::set_counter(checkpoint.nodes,
+                               fmt::format("{}/{}", model::node_paths::kRecoveryPoints, table.id),
+                               checkpoint.recovery_point.value);
     }
     checkpoint.nodes.erase(std::string(model::node_paths::kLastCopy));
     return std::move(captured_);
@@ -48,9 +49,9 @@ class StateCapture {
  private:
   Result<ClusterState> read_state() const {
     const client::HoldResponse taken = STROM_TRY(context_.hold.checkpoint());
-    const vault::Original& original = context_.original;
+    const backup_copy::Original& original = context_.original;
     auto nodes = STROM_TRY(async::run_blocking(original.loop, [&] {
-      return vault::read_archive(original.files, original.loop, taken.checkpoint_path);
+      return backup_copy::read_archive(original.files, original.loop, taken.checkpoint_path);
     }));
     if (!nodes) {
       STROM_TRY(context_.hold.renew());
@@ -59,7 +60,7 @@ class StateCapture {
                         "the options of its object store",
                         taken.checkpoint_path);
     }
-    auto tables = STROM_TRY(vault::tables_of(*nodes));
+    auto tables = STROM_TRY(backup_copy::tables_of(*nodes));
     return ClusterState{taken.checkpoint_time, *std::move(nodes), std::move(tables)};
   }
 
@@ -74,12 +75,13 @@ class StateCapture {
 
   // Later attempts replace only the nodes of their tables.
   Status adopt_cluster_nodes(const ClusterState& before, const ClusterState& after) {
-    vault::Checkpoint& checkpoint = captured_.checkpoint;
+    backup_copy::Checkpoint& checkpoint = captured_.checkpoint;
     checkpoint.time = after.time;
     if (attempt_ > 1) {
       constexpr std::string_view kCounter = model::node_paths::kPartitionIdCounter;
-      vault::set_counter(checkpoint.nodes, kCounter, STROM_TRY(vault::counter_of(after.nodes, kCounter)));
-      checkpoint.nodes.merge(vault::subtree(after.nodes, std::string(model::kFeaturesNode)));
+      backup_copy::set_counter(checkpoint.nodes, kCounter,
+                               STROM_TRY(backup_copy::counter_of(after.nodes, kCounter)));
+      checkpoint.nodes.merge(backup_copy::subtree(after.nodes, std::string(model::kFeaturesNode)));
       std::erase_if(pending_, [&](const auto& entry) { return !after.tables.contains(entry.first); });
       return {};
     }
@@ -87,7 +89,7 @@ class StateCapture {
     checkpoint.nodes = after.nodes;
     for (const auto& [id, table] : after.tables) {
       pending_[id] = {};
-      for (const std::string& root : table.subtrees) vault::erase_subtree(checkpoint.nodes, root);
+      for (const std::string& root : table.subtrees) backup_copy::erase_subtree(checkpoint.nodes, root);
     }
     return {};
   }
@@ -104,18 +106,18 @@ class StateCapture {
     for (const auto& [id, reason] : pending_) ids.push_back(id);
     const auto survey = [&](model::TableId id) {
       const auto earlier = before.tables.find(id);
-      return vault::survey_table(context_.original,
-                                 {.before = before.nodes,
-                                  .after = after.nodes,
-                                  .earlier = earlier != before.tables.end() ? &earlier->second : nullptr,
-                                  .table = after.tables.at(id),
-                                  .is_last_attempt = attempt_ == kCaptureAttempts});
+      return backup_copy::survey_table(
+          context_.original, {.before = before.nodes,
+                              .after = after.nodes,
+                              .earlier = earlier != before.tables.end() ? &earlier->second : nullptr,
+                              .table = after.tables.at(id),
+                              .is_last_attempt = attempt_ == kCaptureAttempts});
     };
     async::EventLoop& loop = context_.original.loop;
     auto surveys = async::run_blocking(
         loop, [&] { return async::for_each(loop, ids, kConcurrentTableSurveys, survey); });
     for (size_t i = 0; i < ids.size(); ++i) {
-      const vault::TableNodes& table = after.tables.at(ids[i]);
+      const backup_copy::TableNodes& table = after.tables.at(ids[i]);
       const Status added = add_table(table, STROM_TRY(std::move(surveys[i])));
       if (added.ok()) {
         pending_.erase(ids[i]);
@@ -130,7 +132,7 @@ class StateCapture {
     return {};
   }
 
-  Result<std::optional<vault::LakeCopy>> lake_of(const vault::TableNodes& table) {
+  Result<std::optional<backup_copy::LakeCopy>> lake_of(const backup_copy::TableNodes& table) {
     const model::TableInfo& info = table.info;
     const auto failure = pin_failures_.find(info.table_id);
     const bool is_gone = failure != pin_failures_.end() && failure->second.code == ErrorCode::kTableNotExist;
@@ -140,13 +142,13 @@ class StateCapture {
             fmt::format("the copy lacks the lake table of {}, which {}", info.path,
                         is_gone ? "does not exist" : "is neither Paimon nor Iceberg"));
       }
-      return std::optional<vault::LakeCopy>();
+      return std::optional<backup_copy::LakeCopy>();
     }
     if (failure != pin_failures_.end()) return failure->second;
     return std::optional(STROM_TRY(context_.lakes.describe(info.table_id)));
   }
 
-  Status add_table(const vault::TableNodes& table, std::optional<vault::TableSurvey> survey) {
+  Status add_table(const backup_copy::TableNodes& table, std::optional<backup_copy::TableSurvey> survey) {
     STROM_TRY(context_.hold.check());
     if (!survey) {
       return make_error(ErrorCode::kLakeSnapshotNotExist,
@@ -154,8 +156,8 @@ class StateCapture {
                         "cluster health`, or raise its table.log.ttl",
                         kCaptureAttempts);
     }
-    vault::Checkpoint& checkpoint = captured_.checkpoint;
-    std::optional<vault::LakeCopy> lake = STROM_TRY(lake_of(table));
+    backup_copy::Checkpoint& checkpoint = captured_.checkpoint;
+    std::optional<backup_copy::LakeCopy> lake = STROM_TRY(lake_of(table));
     checkpoint.tables.push_back(
         {table.info.path, table.info.table_id, std::move(survey->files), std::move(lake)});
     checkpoint.nodes.merge(survey->nodes);
@@ -176,8 +178,8 @@ class StateCapture {
 }  // namespace
 
 void CapturedState::remove_table(model::TableId table) {
-  for (const std::string& root : subtrees.at(table)) vault::erase_subtree(checkpoint.nodes, root);
-  std::erase_if(checkpoint.tables, [&](const vault::TableCopy& one) { return one.id == table; });
+  for (const std::string& root : subtrees.at(table)) backup_copy::erase_subtree(checkpoint.nodes, root);
+  std::erase_if(checkpoint.tables, [&](const backup_copy::TableCopy& one) { return one.id == table; });
 }
 
 Result<CapturedState> capture_state(CaptureContext context, const client::HoldResponse& cluster) {

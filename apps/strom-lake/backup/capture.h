@@ -11,14 +11,14 @@ namespace strom::app {
 struct CaptureContext {
   BackupHold& hold;
   PinnedLakes& lakes;
-  const vault::Original& original;
+  const backup_copy::Original& original;
   std::vector<std::string>& warnings;
-  std::function<Status(const vault::Nodes&)>
+  std::function<Status(const backup_copy::Nodes&)>
       admit;  // It sees the first checkpoint, before anything is pinned.
 };
 
 struct CapturedState {
-  vault::Checkpoint checkpoint;                                 // Its files have no objects yet.
+  backup_copy::Checkpoint checkpoint;                           // Its files have no objects yet.
   std::map<model::TableId, std::vector<std::string>> subtrees;  // the roots of each table's nodes
 
   void remove_table(model::TableId table);

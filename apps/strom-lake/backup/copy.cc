@@ -22,14 +22,14 @@ Result<Options> store_options_of(const model::Properties& given) {
   return Options::from_settings(settings);
 }
 
-std::vector<vault::File*> files_to_store(vault::Checkpoint& checkpoint) {
-  std::vector<vault::File*> files;
+std::vector<backup_copy::File*> files_to_store(backup_copy::Checkpoint& checkpoint) {
+  std::vector<backup_copy::File*> files;
   files.reserve(checkpoint.files.size());
-  for (vault::File& file : checkpoint.files) files.push_back(&file);
-  for (vault::TableCopy& table : checkpoint.tables) {
-    for (vault::File& file : table.files) files.push_back(&file);
+  for (backup_copy::File& file : checkpoint.files) files.push_back(&file);
+  for (backup_copy::TableCopy& table : checkpoint.tables) {
+    for (backup_copy::File& file : table.files) files.push_back(&file);
     if (!table.lake) continue;
-    for (vault::File& file : table.lake->files) files.push_back(&file);
+    for (backup_copy::File& file : table.lake->files) files.push_back(&file);
   }
   return files;
 }
@@ -44,7 +44,8 @@ class BackupCopy {
 
   Result<CopySummary> run() {
     const Options options = STROM_TRY(store_options_of(request_.options));
-    const vault::Vault vault = STROM_TRY(vault::Vault::open(runtime_, request_.destination, options));
+    const backup_copy::Vault vault =
+        STROM_TRY(backup_copy::Vault::open(runtime_, request_.destination, options));
     const client::HoldResponse cluster = STROM_TRY(hold_.take(vault.root(), [&](const std::string& other) {
       request_.warn(fmt::format("waiting until the copy to {} has ended, or its hold has lapsed", other));
     }));
@@ -71,15 +72,15 @@ class BackupCopy {
     for (const std::string& root : cluster.roots) {
       if (is_object_uri(root)) directory = root;
     }
-    return vault::open_store(runtime_, directory, options);
+    return backup_copy::open_store(runtime_, directory, options);
   }
 
-  Status copy_under_hold(const vault::Vault& vault, const client::HoldResponse& cluster,
+  Status copy_under_hold(const backup_copy::Vault& vault, const client::HoldResponse& cluster,
                          const Options& options) {
     const auto files = STROM_TRY(open_original(cluster, options));
-    const vault::Original original{*files, loop(), cluster.roots};
-    const auto claim = [&](const vault::Nodes& nodes) -> Status {
-      const vault::Identity identity(cluster.cluster, nodes, cluster.roots.at(0));
+    const backup_copy::Original original{*files, loop(), cluster.roots};
+    const auto claim = [&](const backup_copy::Nodes& nodes) -> Status {
+      const backup_copy::Identity identity(cluster.cluster, nodes, cluster.roots.at(0));
       STROM_TRY(wait_for([&] { return vault.claim(loop(), identity); }));
       std::ranges::for_each(ownership_warnings_, request_.warn);
       return {};
@@ -87,13 +88,13 @@ class BackupCopy {
     std::vector<std::string> warnings;
     CapturedState state = STROM_TRY(capture_state({hold_, lakes_, original, warnings, claim}, cluster));
     std::ranges::for_each(warnings, request_.warn);
-    vault::Checkpoint& checkpoint = state.checkpoint;
+    backup_copy::Checkpoint& checkpoint = state.checkpoint;
     captured_at_ = checkpoint.time;
-    vault::Run run(vault, loop(), id_, [this] { return hold_.check(); });
+    backup_copy::Run run(vault, loop(), id_, [this] { return hold_.check(); });
     STROM_TRY(wait_for([&] { return run.open(); }));
     // An original that was presumed lost may have added a checkpoint during the capture. The commit notices
     // only later ones.
-    STROM_TRY(wait_for([&] { return vault.claim(loop(), vault::Identity(checkpoint)); }));
+    STROM_TRY(wait_for([&] { return vault.claim(loop(), backup_copy::Identity(checkpoint)); }));
     STROM_TRY(store_files(run, original, state));
     STROM_TRY(hold_.renew());
     STROM_TRY(wait_for([&] { return run.commit(checkpoint); }));
@@ -106,9 +107,9 @@ class BackupCopy {
     summary_.time = checkpoint.time;
     summary_.recovery_point = checkpoint.recovery_point;
     summary_.expired = *expired;
-    for (const vault::TableCopy& table : checkpoint.tables)
+    for (const backup_copy::TableCopy& table : checkpoint.tables)
       summary_.tables += table.path.database == model::kSystemDatabase ? 0 : 1;
-    for (const vault::File* file : checkpoint.all_files()) {
+    for (const backup_copy::File* file : checkpoint.all_files()) {
       ++summary_.files;
       summary_.bytes += file->content.size;
     }
@@ -116,12 +117,12 @@ class BackupCopy {
   }
 
   // The hold keeps neither the files of a producer that ends, nor a lake table that is purged or moved.
-  Status store_files(vault::Run& run, const vault::Original& original, CapturedState& state) {
-    vault::Checkpoint& checkpoint = state.checkpoint;
+  Status store_files(backup_copy::Run& run, const backup_copy::Original& original, CapturedState& state) {
+    backup_copy::Checkpoint& checkpoint = state.checkpoint;
     Status stored;
     for (int attempt = 0; attempt < kTransferAttempts; ++attempt) {
       const size_t producer_files = checkpoint.files.size();
-      STROM_TRY(wait_for([&] { return vault::survey_producers(original, checkpoint); }));
+      STROM_TRY(wait_for([&] { return backup_copy::survey_producers(original, checkpoint); }));
       if (attempt > 0 && !remove_dropped_lake_tables(state) && checkpoint.files.size() == producer_files)
         break;
       stored = wait_for([&] { return transfer_files(run, original, checkpoint); });
@@ -132,7 +133,7 @@ class BackupCopy {
 
   bool remove_dropped_lake_tables(CapturedState& state) {
     std::vector<model::TableId> dropped;
-    for (const vault::TableCopy& table : state.checkpoint.tables) {
+    for (const backup_copy::TableCopy& table : state.checkpoint.tables) {
       if (!table.lake) continue;
       const auto now = session_.ask(&client::Admin::table, table.path);
       const bool is_gone =
@@ -156,9 +157,9 @@ class BackupCopy {
     }
   }
 
-  async::Task<Status> transfer_files(vault::Run& run, const vault::Original& original,
-                                     vault::Checkpoint& checkpoint) {
-    vault::Progress& progress = summary_.copied;
+  async::Task<Status> transfer_files(backup_copy::Run& run, const backup_copy::Original& original,
+                                     backup_copy::Checkpoint& checkpoint) {
+    backup_copy::Progress& progress = summary_.copied;
     progress.total_bytes = progress.bytes;
     text::Progress line("copied", "MB");
     const auto show = [&] {
@@ -168,8 +169,9 @@ class BackupCopy {
     };
     async::TaskScope scope(loop());
     scope.spawn(keep_pins(scope));
-    Status stored = co_await run.store(
-        files_to_store(checkpoint), lakes_.reader(vault::reader_of(original.files, loop())), progress, show);
+    Status stored =
+        co_await run.store(files_to_store(checkpoint),
+                           lakes_.reader(backup_copy::reader_of(original.files, loop())), progress, show);
     co_await scope.stop();
     co_return stored;
   }
@@ -178,7 +180,7 @@ class BackupCopy {
   const CopyRequest& request_;
   // These are found before the directory is created, and printed once it is known to be a copy.
   const std::vector<std::string> ownership_warnings_ =
-      fs::ownership_warnings({vault::Address::parse(request_.destination).directory});
+      fs::ownership_warnings({backup_copy::Address::parse(request_.destination).directory});
   async::SystemRuntime runtime_{kCopyThreads};
   const uint64_t id_ = runtime_.random();
   BackupHold hold_;

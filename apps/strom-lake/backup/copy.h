@@ -4,12 +4,12 @@
 #pragma once
 
 #include "admin/session.h"
-#include "vault/run.h"
+#include "backup_copy/run.h"
 
 namespace strom::app {
 
 struct CopyRequest {
-  std::string destination;  // a vault::Address
+  std::string destination;  // a backup_copy::Address
   Millis keep{0};
   model::Properties options;  // a server's s3.* and datalake.* keys
   // Fails once the command is to end. Any thread.
@@ -24,8 +24,8 @@ struct CopySummary {
   size_t tables = 0;
   size_t files = 0;
   uint64_t bytes = 0;
-  vault::Progress copied;
-  vault::Expired expired;
+  backup_copy::Progress copied;
+  backup_copy::Expired expired;
 };
 
 Result<CopySummary> copy_backup(admin::Session& session, const CopyRequest& request);

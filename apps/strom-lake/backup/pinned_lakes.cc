@@ -7,12 +7,12 @@
 
 namespace strom::app {
 
-bool PinnedLakes::is_copied(const vault::TableNodes& table) {
+bool PinnedLakes::is_copied(const backup_copy::TableNodes& table) {
   const std::optional<model::LakeFormat> format = table.info.options.lake_format;
   return table.has_lake() && (format == model::LakeFormat::kPaimon || format == model::LakeFormat::kIceberg);
 }
 
-Status PinnedLakes::pin(const vault::TableNodes& table) {
+Status PinnedLakes::pin(const backup_copy::TableNodes& table) {
   const model::LakeFormat format = table.info.options.lake_format.value_or(model::LakeFormat::kPaimon);
   if (!warehouses_.contains(format)) {
     warehouses_.emplace(format, STROM_TRY(tier::open_warehouse(runtime_, connection_, table.info, options_)));
@@ -27,13 +27,13 @@ void PinnedLakes::renew() {
   for (const auto& [id, pin] : pins_) (void)tier::pin_for_copy(*pin.warehouse, pin.table, pin.node);
 }
 
-Result<vault::LakeCopy> PinnedLakes::describe(model::TableId table) {
+Result<backup_copy::LakeCopy> PinnedLakes::describe(model::TableId table) {
   const Pin& pin = pins_.at(table);
-  vault::LakeCopy copy{.format = pin.table.options.lake_format.value_or(model::LakeFormat::kPaimon),
-                       .location = "",
-                       .snapshot_id = pin.node.latest() != nullptr ? pin.node.latest()->id : 0,
-                       .details = pin.description,
-                       .files = {}};
+  backup_copy::LakeCopy copy{.format = pin.table.options.lake_format.value_or(model::LakeFormat::kPaimon),
+                             .location = "",
+                             .snapshot_id = pin.node.latest() != nullptr ? pin.node.latest()->id : 0,
+                             .details = pin.description,
+                             .files = {}};
   const auto add = [&](const lake::CopyFile& file) {
     copy.files.push_back({file.path, "", {.size = file.bytes}, 0});
     stores_[file.path] = file.store;
@@ -43,7 +43,7 @@ Result<vault::LakeCopy> PinnedLakes::describe(model::TableId table) {
   return copy;
 }
 
-vault::Reader PinnedLakes::reader(vault::Reader others) {
+backup_copy::Reader PinnedLakes::reader(backup_copy::Reader others) {
   return [this, others = std::move(others)](std::string path, uint64_t offset, SharedBuffer into,
                                             async::Deadline deadline) {
     const auto found = stores_.find(path);

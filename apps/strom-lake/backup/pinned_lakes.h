@@ -5,9 +5,9 @@
 #include <map>
 #include <unordered_map>
 
+#include "backup_copy/survey.h"
+#include "backup_copy/transfer.h"
 #include "tier/lake_copy.h"
-#include "vault/survey.h"
-#include "vault/transfer.h"
 
 namespace strom::app {
 
@@ -18,16 +18,16 @@ class PinnedLakes {
       : runtime_(runtime), connection_(connection), options_(std::move(options)) {}
 
   // Whether a copy holds the table's lake table. Other formats than Paimon and Iceberg are left out.
-  static bool is_copied(const vault::TableNodes& table);
+  static bool is_copied(const backup_copy::TableNodes& table);
 
   // Pins the table's registered snapshot, in place of an earlier one.
-  Status pin(const vault::TableNodes& table);
+  Status pin(const backup_copy::TableNodes& table);
   // Keeps the pins from lapsing. A failure shows when a file is missing.
   void renew();
   // Lists the files of the pinned snapshot.
-  Result<vault::LakeCopy> describe(model::TableId table);
+  Result<backup_copy::LakeCopy> describe(model::TableId table);
   // Returns a reader for the runtime's first loop, which passes all but the described files to `others`.
-  vault::Reader reader(vault::Reader others);
+  backup_copy::Reader reader(backup_copy::Reader others);
   // Returns a warning for each pin that stays until it lapses.
   std::vector<std::string> unpin_all();
 

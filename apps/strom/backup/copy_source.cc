@@ -13,7 +13,7 @@ namespace strom::app {
 namespace {
 
 server::backup::CopiedTables::OnProgress megabytes_on(text::Progress& line) {
-  return [&line](const vault::Progress& progress) {
+  return [&line](const backup_copy::Progress& progress) {
     const auto total = static_cast<double>(std::max<uint64_t>(progress.total_bytes, 1));
     line.show(progress.bytes / 1'000'000, static_cast<double>(progress.bytes) / total);
   };
@@ -60,7 +60,8 @@ Result<CopySource> CopySource::open(async::Runtime& runtime, const CopyArguments
     at = model::Timestamp(*time);
   }
   async::EventLoop& loop = runtime.loop(0);
-  CopySource source(loop, arguments.from, STROM_TRY(vault::Vault::open(runtime, arguments.from, options)));
+  CopySource source(loop, arguments.from,
+                    STROM_TRY(backup_copy::Vault::open(runtime, arguments.from, options)));
   if (!at && preferred &&
       contains(STROM_TRY(async::run_blocking(loop, [&] { return source.vault_.list(loop); })), *preferred))
     at = preferred;
@@ -69,16 +70,16 @@ Result<CopySource> CopySource::open(async::Runtime& runtime, const CopyArguments
   return source;
 }
 
-void CopySource::warn_of_relative(const vault::Identity& expected, std::string_view outcome) const {
+void CopySource::warn_of_relative(const backup_copy::Identity& expected, std::string_view outcome) const {
   fmt::print(stderr, "warning: the checkpoint of {} belongs to {} in {}, not to {}; {}--at chooses another\n",
-             time_text(checkpoint_.time), expected.describe(vault::Identity(checkpoint_)),
+             time_text(checkpoint_.time), expected.describe(backup_copy::Identity(checkpoint_)),
              fmt::join(checkpoint_.roots, ", "), expected.name(), outcome);
 }
 
-Result<bool> CopySource::prefer_checkpoint_of(const vault::Identity& cluster) {
-  if (cluster.owns(vault::Identity(checkpoint_)) || !cluster.name().starts_with(checkpoint_.cluster))
+Result<bool> CopySource::prefer_checkpoint_of(const backup_copy::Identity& cluster) {
+  if (cluster.owns(backup_copy::Identity(checkpoint_)) || !cluster.name().starts_with(checkpoint_.cluster))
     return false;
-  std::optional<vault::Checkpoint> own;
+  std::optional<backup_copy::Checkpoint> own;
   if (!is_named_exactly_)
     own = STROM_TRY(
         async::run_blocking(loop_, [&] { return vault_.last_of(loop_, cluster, checkpoint_.time); }));
@@ -90,7 +91,7 @@ Result<bool> CopySource::prefer_checkpoint_of(const vault::Identity& cluster) {
 void CopySource::warn_of_guest() const {
   const auto marker = async::run_blocking(loop_, [&] { return vault_.owner(loop_); });
   const std::string owner = marker.ok() ? marker->value_or("") : "";
-  const vault::Identity own(checkpoint_);
+  const backup_copy::Identity own(checkpoint_);
   if (owner.empty() || own.answers_to(owner)) {
     // Clones that take turns show in the last few checkpoints.
     constexpr size_t kComparedCheckpoints = 10;
@@ -100,17 +101,19 @@ void CopySource::warn_of_guest() const {
     for (size_t i = 1; i <= std::min(times->size(), kComparedCheckpoints); ++i) {
       const auto other =
           async::run_blocking(loop_, [&] { return vault_.read(loop_, (*times)[times->size() - i]); });
-      if (!other.ok() || vault::Identity(*other).name() != own.name() || own.owns(vault::Identity(*other)))
+      if (!other.ok() || backup_copy::Identity(*other).name() != own.name() ||
+          own.owns(backup_copy::Identity(*other)))
         continue;
       fmt::print(stderr,
                  "warning: the checkpoint of {} does not continue that of {}, which is of {}; --at chooses "
                  "another\n",
-                 time_text(checkpoint_.time), time_text(other->time), own.describe(vault::Identity(*other)));
+                 time_text(checkpoint_.time), time_text(other->time),
+                 own.describe(backup_copy::Identity(*other)));
       break;
     }
     return;
   }
-  vault::Identity expected(owner, {}, "");
+  backup_copy::Identity expected(owner, {}, "");
   expected.take_over(model::Timestamp(INT64_MAX));  // Any run may have been its own.
   const auto last =
       async::run_blocking(loop_, [&] { return vault_.last_of(loop_, expected, checkpoint_.time); });

@@ -30,13 +30,13 @@ class CopySource {
                                  const Options& options,
                                  std::optional<model::Timestamp> preferred = std::nullopt);
 
-  const vault::Vault& vault() const { return vault_; }
-  const vault::Checkpoint& checkpoint() const { return checkpoint_; }
+  const backup_copy::Vault& vault() const { return vault_; }
+  const backup_copy::Checkpoint& checkpoint() const { return checkpoint_; }
 
   // A clone or a restored copy may have written into the directory of its original. If the checkpoint is of
   // such a relative of `cluster`, and --at did not name it exactly, this goes back to the cluster's own and
   // returns true. It warns of a relative's checkpoint either way.
-  Result<bool> prefer_checkpoint_of(const vault::Identity& cluster);
+  Result<bool> prefer_checkpoint_of(const backup_copy::Identity& cluster);
   // Warns if the checkpoint is not of the cluster that has marked the directory, or follows that of a clone.
   void warn_of_guest() const;
 
@@ -50,15 +50,15 @@ class CopySource {
   void describe(Report& report) const;
 
  private:
-  CopySource(async::EventLoop& loop, std::string address, vault::Vault vault)
+  CopySource(async::EventLoop& loop, std::string address, backup_copy::Vault vault)
       : loop_(loop), address_(std::move(address)), vault_(std::move(vault)) {}
 
-  void warn_of_relative(const vault::Identity& expected, std::string_view outcome) const;
+  void warn_of_relative(const backup_copy::Identity& expected, std::string_view outcome) const;
 
   async::EventLoop& loop_;
   std::string address_;
-  vault::Vault vault_;
-  vault::Checkpoint checkpoint_;
+  backup_copy::Vault vault_;
+  backup_copy::Checkpoint checkpoint_;
   bool is_named_exactly_ = false;
 };
 

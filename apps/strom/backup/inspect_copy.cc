@@ -1,14 +1,14 @@
 // strom backup list and strom backup verify: the checkpoints of a copy. They need no server.
 #include "async/run_blocking.h"
 #include "async/system_runtime.h"
+#include "backup_copy/run.h"
+#include "backup_copy/verify.h"
 #include "cli/file_access.h"
 #include "cli/option_sources.h"
 #include "cli/output/report.h"
 #include "cli/session.h"
 #include "strom/backup/commands.h"
 #include "text/progress.h"
-#include "vault/run.h"
-#include "vault/verify.h"
 
 namespace strom::app {
 
@@ -24,7 +24,7 @@ struct InspectCopyArguments {
 
 struct OpenedCopy {
   async::Runtime& runtime;
-  const vault::Vault& vault;
+  const backup_copy::Vault& vault;
   std::vector<model::Timestamp> times;  // never empty
 };
 
@@ -34,7 +34,7 @@ Status inspect_copy(const InspectCopyArguments& arguments, CopyInspection inspec
   const Options options = STROM_TRY(read_options(arguments.configs, arguments.overrides));
   async::SystemRuntime runtime({.shards = 1, .pool_threads = 1});
   async::EventLoop& loop = runtime.loop(0);
-  const vault::Vault vault = STROM_TRY(vault::Vault::open(runtime, arguments.copy, options));
+  const backup_copy::Vault vault = STROM_TRY(backup_copy::Vault::open(runtime, arguments.copy, options));
   auto times = STROM_TRY(async::run_blocking(loop, [&] { return vault.list(loop); }));
   if (times.empty()) return vault.no_checkpoint();
   if (arguments.only_newest) times = {times.back()};
@@ -53,12 +53,12 @@ Status list_copy(const InspectCopyArguments& arguments, const OpenedCopy& copy) 
       outcome = checkpoint.error();
       continue;
     }
-    const auto is_users = [](const vault::TableCopy& one) {
+    const auto is_users = [](const backup_copy::TableCopy& one) {
       return one.path.database != model::kSystemDatabase;
     };
-    const std::vector<const vault::File*> files = checkpoint->all_files();
+    const std::vector<const backup_copy::File*> files = checkpoint->all_files();
     uint64_t bytes = 0;
-    for (const vault::File* file : files) bytes += file->content.size;
+    for (const backup_copy::File* file : files) bytes += file->content.size;
     report.entry({time_text(time), time_text(checkpoint->recovery_point),
                   std::ranges::count_if(checkpoint->tables, is_users), files.size(), bytes});
   }
@@ -67,12 +67,12 @@ Status list_copy(const InspectCopyArguments& arguments, const OpenedCopy& copy) 
   return outcome;
 }
 
-Status report_copy_damage(const OpenedCopy& copy, vault::Verification found) {
-  const auto is_damaged = [](const vault::VerifiedCheckpoint& one) { return !one.damage.empty(); };
+Status report_copy_damage(const OpenedCopy& copy, backup_copy::Verification found) {
+  const auto is_damaged = [](const backup_copy::VerifiedCheckpoint& one) { return !one.damage.empty(); };
   const auto last = std::find_if(found.checkpoints.rbegin(), found.checkpoints.rend(), is_damaged);
   if (last == found.checkpoints.rend()) return {};
   async::EventLoop& loop = copy.runtime.loop(0);
-  const std::string note = fmt::format("{}/{:016x}", vault::kDamagedDir, copy.runtime.random());
+  const std::string note = fmt::format("{}/{:016x}", backup_copy::kDamagedDir, copy.runtime.random());
   Status noted;
   if (!found.damaged.empty()) {
     warn_of_ownership({copy.vault.root()});
@@ -87,20 +87,20 @@ Status report_copy_damage(const OpenedCopy& copy, vault::Verification found) {
 
 Status verify_copy(const InspectCopyArguments& arguments, const OpenedCopy& copy) {
   async::EventLoop& loop = copy.runtime.loop(0);
-  vault::Progress progress;
+  backup_copy::Progress progress;
   text::Progress line("verified", "MB");
   const auto show = [&] {
     line.show(progress.bytes / 1'000'000, std::nullopt);
     return Status();
   };
-  vault::Verification found = STROM_TRY(
-      async::run_blocking(loop, [&] { return vault::verify(copy.vault, loop, copy.times, progress, show); }));
+  backup_copy::Verification found = STROM_TRY(async::run_blocking(
+      loop, [&] { return backup_copy::verify(copy.vault, loop, copy.times, progress, show); }));
   line.clear();
   Report report(arguments.output, stdout);
   report.fact("files", progress.total_files);
   report.fact("bytes", progress.total_bytes);
   report.begin_list("checkpoints", {"checkpoint", "state", "corrupt_files"});
-  for (const vault::VerifiedCheckpoint& one : found.checkpoints)
+  for (const backup_copy::VerifiedCheckpoint& one : found.checkpoints)
     report.entry({time_text(one.time), one.damage.empty() ? "ok" : "corrupt", one.damaged_files});
   report.end_list();
   report.finish();

@@ -28,7 +28,7 @@ Result<backup::RestoreAttempt> begin_attempt(NewCluster& cluster) {
       STROM_TRY(CopySource::open(cluster.runtime, cluster.arguments, cluster.options,
                                  earlier ? std::optional(earlier->checkpoint) : std::nullopt)));
   cluster.source->warn_of_guest();
-  const vault::Checkpoint& checkpoint = cluster.source->checkpoint();
+  const backup_copy::Checkpoint& checkpoint = cluster.source->checkpoint();
   if (!earlier) {
     return backup::RestoreAttempt{make_uuid(cluster.runtime.random(), cluster.runtime.random()),
                                   checkpoint.cluster, checkpoint.time};

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "backup_copy/vault.h"
 #include "base/data_dirs.h"
 #include "base/logging.h"
 #include "cli/file_access.h"
@@ -25,7 +26,6 @@
 #include "strom/backup/new_cluster.h"
 #include "strom/backup/restore_lakes.h"
 #include "strom/server/private_files.h"
-#include "vault/vault.h"
 
 namespace strom::app {
 
@@ -113,7 +113,7 @@ class RestoreRun {
 };
 
 Status RestoreRun::open_storage() {
-  files_ = STROM_TRY(vault::open_store(runtime_, options_.get(option::kRemoteDataDir), options_));
+  files_ = STROM_TRY(backup_copy::open_store(runtime_, options_.get(option::kRemoteDataDir), options_));
   request_.remote_roots = STROM_TRY(backup::remote_roots(options_, *files_));
   request_.backup_root = STROM_TRY(backup::backup_root(options_, *files_));
   request_.data_dirs = STROM_TRY(data_dirs(options_));

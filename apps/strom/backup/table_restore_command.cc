@@ -64,7 +64,8 @@ Result<std::string> describe_readers(Session& session, const model::TablePath& p
 }
 
 // A topic with a dot in its name has a table with another name.
-Result<model::TablePath> find_table_or_topic(const vault::Checkpoint& checkpoint, const std::string& name) {
+Result<model::TablePath> find_table_or_topic(const backup_copy::Checkpoint& checkpoint,
+                                             const std::string& name) {
   Result<model::TablePath> parsed = parse_table(name);
   if (parsed.ok() && checkpoint.find_table(*parsed) != nullptr) return parsed;
   for (const auto& [path, table] : STROM_TRY(backup::tables_in(checkpoint.nodes))) {
@@ -126,7 +127,7 @@ class TableRestoreRun {
 };
 
 Status TableRestoreRun::choose_table() {
-  const vault::Checkpoint& checkpoint = source_->checkpoint();
+  const backup_copy::Checkpoint& checkpoint = source_->checkpoint();
   const model::TablePath old = STROM_TRY(find_table_or_topic(checkpoint, arguments_.table));
   const std::string& name = arguments_.new_name;
   path_ = name.empty() ? old : STROM_TRY(parse_table(name.contains('.') ? name : old.database + "." + name));
@@ -147,7 +148,7 @@ Status TableRestoreRun::choose_table() {
 Status TableRestoreRun::open_storage() {
   const Options::Alterations theirs(status_.options.begin(), status_.options.end());
   options_ = STROM_TRY(options_.altered(theirs));
-  files_ = STROM_TRY(vault::open_store(runtime_, options_.get(option::kRemoteDataDir), options_));
+  files_ = STROM_TRY(backup_copy::open_store(runtime_, options_.get(option::kRemoteDataDir), options_));
   const auto marked =
       STROM_TRY(wait_for([&] { return backup::read_marker(*files_, runtime_.loop(0), files_->root()); }));
   if (marked == status_.cluster) return {};
@@ -176,7 +177,7 @@ Status TableRestoreRun::place_table() {
 }
 
 Status TableRestoreRun::send(AttachStep action, backup::Nodes nodes) {
-  const vault::Checkpoint& checkpoint = source_->checkpoint();
+  const backup_copy::Checkpoint& checkpoint = source_->checkpoint();
   std::string& registration = nodes[model::node_paths::table(path_)];
   auto table = STROM_TRY(model::TableRegistration::parse_json(registration));
   STROM_TRY(set_retention(arguments_.retention, table.properties));
@@ -308,7 +309,7 @@ Status TableRestoreRun::run() {
   source_.emplace(STROM_TRY(CopySource::open(runtime_, arguments_.copy, options_)));
   STROM_TRY(choose_table());
   STROM_TRY(open_storage());
-  const vault::Identity cluster =
+  const backup_copy::Identity cluster =
       STROM_TRY(wait_for([&] { return backup::read_identity(*files_, runtime_.loop(0), status_.cluster); }));
   if (STROM_TRY(source_->prefer_checkpoint_of(cluster))) STROM_TRY(choose_table());
   STROM_TRY(verify());

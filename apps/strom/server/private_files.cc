@@ -5,12 +5,12 @@
 
 #include <sys/stat.h>
 
+#include "backup_copy/vault.h"
 #include "base/data_dirs.h"
 #include "base/logging.h"
 #include "base/remote_dirs.h"
 #include "cli/file_access.h"
 #include "model/store_settings.h"
-#include "vault/vault.h"
 
 namespace strom::app {
 namespace {
@@ -57,7 +57,7 @@ std::vector<std::string> server_locations(const Options& options) {
   std::vector<std::string> locations = directories.ok() ? *directories : std::vector<std::string>();
   std::ranges::move(table_locations(options), std::back_inserter(locations));
   locations.push_back(options.get(option::kBackupDir));
-  locations.push_back(vault::Address::parse(options.get(option::kBackupCopyDir)).directory);
+  locations.push_back(backup_copy::Address::parse(options.get(option::kBackupCopyDir)).directory);
   return locations;
 }
 

@@ -38,7 +38,7 @@ class Pipelines {
   Status check_can_add_partitions(const TablePath& topic) const;
   // See client::promote().
   async::Task<Result<model::PromotionResult>> promote(model::PromotionRequest request);
-  // See ingest/mirror/targets.h. `drop` drops the table so that it can be undropped.
+  // See ingest/topic_mirror/targets.h. `drop` drops the table so that it can be undropped.
   async::Task<Status> change_target(model::TargetChange change, std::function<async::Task<Status>()> drop);
   // Lets only a mirror's target be created with table.mirror. A copy of a target's options loses it.
   Status admit_mark(CreateTable& event) const;

@@ -1,13 +1,13 @@
 #include "server/access/client_tokens.h"
 
 #include "auth/access_control.h"
+#include "backup_copy/vault.h"
 #include "base/object_stores.h"
-#include "s3/s3_file_system.h"
+#include "objectstore/s3_file_system.h"
 #include "server/access/owned_lakes.h"
 #include "server/metadata/dynamic_options.h"
 #include "server/metadata/metadata_reader.h"
 #include "server/storage/remote_storage.h"
-#include "vault/vault.h"
 
 namespace strom::server {
 
@@ -92,7 +92,8 @@ Task<Result<StorageLayout>> storage_layout(const Services& services) {
           ErrorCode::kSecurityToken,
           "no S3 token is issued while strom.backup.dir is inside a remote directory or warehouse");
     }
-    if (layout.covers(vault::Address::parse(home.options->current().get(option::kBackupCopyDir)).directory)) {
+    if (layout.covers(
+            backup_copy::Address::parse(home.options->current().get(option::kBackupCopyDir)).directory)) {
       return make_error(
           ErrorCode::kSecurityToken,
           "no S3 token is issued while strom.backup.copy.dir is inside a remote directory or warehouse");
@@ -125,7 +126,7 @@ Task<Result<fs::AccessToken>> client_token(const Services& services, rpc::Sessio
 Task<bool> token_covers_remote_logs(const Services& services, rpc::Session session) {
   auth::Grants grants = services.facts().access->grants(session, auth::Operation::kRead);
   if (has_too_many(grants)) co_return false;
-  s3::S3FileSystem* store = services.facts().s3;
+  objectstore::S3FileSystem* store = services.facts().s3;
   if (store == nullptr) co_return true;
   const bool needs_token = co_await reads_through_without_tokens(services);
   if (needs_token && !store->issues_tokens()) co_return false;

@@ -5,7 +5,7 @@
 #include "catalog/storage_access.h"
 #include "catalog/warehouse.h"
 #include "model/store_settings.h"
-#include "s3/s3_file_system.h"
+#include "objectstore/s3_file_system.h"
 #include "server/access/client_tokens.h"
 #include "server/access/owned_lakes.h"
 #include "server/metadata/dynamic_options.h"

@@ -8,7 +8,7 @@
 #include "model/lake_table_node.h"
 #include "model/local_paths.h"
 #include "model/node_paths.h"
-#include "s3/s3_file_system.h"
+#include "objectstore/s3_file_system.h"
 
 namespace strom::server {
 
@@ -67,7 +67,7 @@ Task<Result<OwnedLakes>> owned_lakes(const Services& services, const ReadableDat
   if (data.everything) co_return lakes;
   OwnedPaths owned = STROM_CO_TRY(co_await owned_by({.tables = data.tables}));
   std::ranges::copy_if(owned, std::back_inserter(lakes.granted), is_object_uri);
-  s3::S3FileSystem* store = services.facts().s3;
+  objectstore::S3FileSystem* store = services.facts().s3;
   const auto deadline = async::Deadline::after(services.loop(), kOwnedListTimeout);
   for (const std::string& database : data.databases) {
     const ReadableData one{.databases = {database}, .dropped = std::vector<std::string>()};

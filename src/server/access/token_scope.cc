@@ -6,8 +6,8 @@
 #include "model/lake_path.h"
 #include "model/local_paths.h"
 #include "model/remote_paths.h"
-#include "s3/address.h"
-#include "s3/session_policy.h"
+#include "objectstore/address.h"
+#include "objectstore/session_policy.h"
 
 namespace strom::server {
 
@@ -16,8 +16,8 @@ using model::LakeFormat;
 namespace {
 
 bool is_within(const std::string& inner, const std::string& outer) {
-  const auto a = s3::parse_location(inner);
-  const auto b = s3::parse_location(outer);
+  const auto a = objectstore::parse_location(inner);
+  const auto b = objectstore::parse_location(outer);
   return a.ok() && b.ok() && store_kind_of(inner) == store_kind_of(outer) && a->bucket == b->bucket &&
          a->prefix().starts_with(b->prefix());
 }
@@ -108,11 +108,12 @@ fs::TokenScope token_scope(const ReadableData& data, const StorageLayout& layout
   }
   for (const std::string& directory : data.dropped.value_or(std::vector<std::string>())) {
     if (std::ranges::any_of(scope.readable, [&](const auto& outer) { return is_within(directory, outer); }))
-      scope.readable.push_back(s3::denied_keys(directory));
+      scope.readable.push_back(objectstore::denied_keys(directory));
   }
   for (const std::string& root : layout.roots) {
     if (!data.dropped && !data.databases.empty())
-      scope.readable.push_back(s3::denied_keys(root + "/kv", model::remote_paths::kSnapshotDocument));
+      scope.readable.push_back(
+          objectstore::denied_keys(root + "/kv", model::remote_paths::kSnapshotDocument));
   }
   scope.listable = data.lakes;
   return scope;

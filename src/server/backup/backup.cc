@@ -4,6 +4,7 @@
 
 #include "async/backoff.h"
 #include "async/join.h"
+#include "backup_copy/bucket_files.h"
 #include "base/logging.h"
 #include "coordinator/wal/rules.h"
 #include "model/node_paths.h"
@@ -15,7 +16,6 @@
 #include "server/backup/old_salvage.h"
 #include "server/convert/names.h"
 #include "server/core/status_messages.h"
-#include "vault/bucket_files.h"
 
 namespace strom::server::backup {
 
@@ -171,9 +171,9 @@ Task<Status> Backup::check_snapshot(TableBucket bucket, std::vector<std::string>
   if (place && !place->bucket->snapshots.empty()) {
     const model::KvSnapshotNode latest =
         *std::ranges::max_element(place->bucket->snapshots, {}, &model::KvSnapshotNode::id);
-    const vault::Original original{*home_.facts().remote, scope_.loop(), std::move(roots),
-                                   scope_.deadline_after(kFlushTimeout)};
-    const auto found = co_await vault::find_snapshot(original, {place->path(), bucket}, latest);
+    const backup_copy::Original original{*home_.facts().remote, scope_.loop(), std::move(roots),
+                                         scope_.deadline_after(kFlushTimeout)};
+    const auto found = co_await backup_copy::find_snapshot(original, {place->path(), bucket}, latest);
     if (!found.ok()) checked = found.error();
   }
   Upload& upload = uploads_.at(bucket);

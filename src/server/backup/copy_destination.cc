@@ -2,14 +2,14 @@
 
 #include <filesystem>
 
+#include "backup_copy/vault.h"
 #include "base/contains.h"
 #include "base/data_dirs.h"
 #include "base/object_stores.h"
 #include "coordinator/lake/config.h"
 #include "fs/uri.h"
-#include "s3/address.h"
+#include "objectstore/address.h"
 #include "server/backup/directory.h"
-#include "vault/vault.h"
 
 namespace strom::server::backup {
 
@@ -17,7 +17,7 @@ namespace {
 
 // A server without an object store can still have its copy in one.
 Result<std::string> normal_directory(const std::string& uri, const fs::FileSystem& files) {
-  if (is_object_uri(uri)) return STROM_TRY(s3::parse_location(uri)).uri();
+  if (is_object_uri(uri)) return STROM_TRY(objectstore::parse_location(uri)).uri();
   if (uri.empty()) return Error{ErrorCode::kInvalidConfig, "the directory is empty"};
   return files.resolve_root(uri);
 }
@@ -34,7 +34,7 @@ std::string without_links(const std::string& uri) {
 bool is_nested(std::string_view one, std::string_view other) {
   const std::string first = canonical_uri(one);
   const std::string second = canonical_uri(other);
-  return vault::is_within(first, second) || vault::is_within(second, first);
+  return backup_copy::is_within(first, second) || backup_copy::is_within(second, first);
 }
 
 }  // namespace
@@ -57,7 +57,7 @@ Result<std::string> copy_destination(std::string_view address, const Options& op
   const std::string backup = STROM_TRY(backup_root(options, files));
   if (backup.empty())
     return make_error(kCode, "a copy needs a backup; set strom.backup.dir on all servers and restart them");
-  const vault::Address given = vault::Address::parse(address);
+  const backup_copy::Address given = backup_copy::Address::parse(address);
   STROM_TRY(given.validate());
   std::string directory = STROM_TRY(normal_directory(given.directory, files));
   std::vector<std::pair<std::string_view, std::string>> taken{{"strom.backup.dir", backup}};

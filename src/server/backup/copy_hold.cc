@@ -1,5 +1,6 @@
 #include "server/backup/copy_hold.h"
 
+#include "backup_copy/identity.h"
 #include "base/logging.h"
 #include "coordinator/feature_gate.h"
 #include "coordinator/lake/snapshot_reader.h"
@@ -8,7 +9,6 @@
 #include "model/node_paths.h"
 #include "rpc/proto/backup_copy.pb.h"
 #include "server/backup/copy_destination.h"
-#include "vault/identity.h"
 
 namespace strom::server::backup {
 
@@ -140,7 +140,7 @@ Task<Result<BackupHoldResponse>> CopyHold::take(int64_t run, std::string address
     const std::string path(model::node_paths::kIdentities);
     for (const std::string& read : {path, std::string(model::node_paths::kOriginalRoots)})
       nodes[read] = STROM_CO_TRY(co_await coordinator::read_node(coordinator_.store(), read));
-    vault::Identity identity(response.cluster(), nodes, response.roots(0));
+    backup_copy::Identity identity(response.cluster(), nodes, response.roots(0));
     identity.count_run(hold.time, !has_counted_run_);
     identity.store_in(nodes);
     std::vector writes{

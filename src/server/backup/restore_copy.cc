@@ -5,6 +5,7 @@
 
 #include <fmt/ranges.h>
 
+#include "backup_copy/vault.h"
 #include "base/contains.h"
 #include "base/object_stores.h"
 #include "base/options_dynamic.h"
@@ -15,11 +16,10 @@
 #include "model/node_paths.h"
 #include "model/server_registration.h"
 #include "model/store_settings.h"
-#include "s3/s3_file_system.h"
+#include "objectstore/s3_file_system.h"
 #include "server/backup/descriptor_files.h"
 #include "server/backup/directory.h"
 #include "server/storage/original_roots.h"
-#include "vault/vault.h"
 
 namespace strom::server::backup {
 
@@ -53,7 +53,7 @@ Result<Locations> roots_named_in(const Nodes& nodes, const fs::FileSystem& files
 
 // A replica in another store may have the original's bucket name.
 bool is_at_new_endpoint(const fs::FileSystem& files, const Nodes& nodes) {
-  const auto* store = dynamic_cast<const s3::S3FileSystem*>(&files);
+  const auto* store = dynamic_cast<const objectstore::S3FileSystem*>(&files);
   const std::string used(model::node_paths::kS3Endpoints);
   return store != nullptr && is_object_uri(files.root()) && nodes.contains(used) &&
          !nodes.contains(used + "/" + percent_encode(store->config().endpoint.url()));
@@ -177,8 +177,8 @@ Task<Result<Locations>> Separation::leave_original(Locations roots, std::vector<
 // The index stays the original's until the copy starts, so a repeated restore makes no copy of a copy.
 void Separation::record_identity(const Nodes& index, const std::string& own, bool is_copy) {
   const std::string& root = primary_.empty() ? own : primary_;
-  const vault::Identity stored(cluster_of(nodes_), nodes_, root);
-  vault::Identity identity(cluster_of(nodes_), index, root);
+  const backup_copy::Identity stored(cluster_of(nodes_), nodes_, root);
+  backup_copy::Identity identity(cluster_of(nodes_), index, root);
   if (index.empty() ||
       (!is_copy && nodes_.contains(model::node_paths::kIdentities) && stored.descends_from(identity)))
     identity = stored;
@@ -187,7 +187,7 @@ void Separation::record_identity(const Nodes& index, const std::string& own, boo
   const bool keeps_schedule =
       !request_.copy_dir.empty() &&
       contains(split_locations(data_of(index, kLocationsNode)),
-               canonical_location(files_, vault::Address::parse(request_.copy_dir).directory));
+               canonical_location(files_, backup_copy::Address::parse(request_.copy_dir).directory));
   if (request_.take_over) {
     identity.take_over(now);
   } else if (is_copy && keeps_schedule) {  // check_not_shared() refuses this if it finds the original.
@@ -250,7 +250,7 @@ std::vector<std::string> written_locations(const Options& options, const fs::Fil
   if (!options.get(option::kBackupDir).empty()) locations.push_back(options.get(option::kBackupDir));
   // Two clusters with one ID would expire each other's files there.
   if (const std::string& copies = options.get(option::kBackupCopyDir); !copies.empty())
-    locations.push_back(vault::Address::parse(copies).directory);
+    locations.push_back(backup_copy::Address::parse(copies).directory);
   for (std::string& directory : locations) directory = canonical_location(files, directory);
   for (const auto& [format, lake] : lake_locations(options, files)) locations.push_back(lake);
   return locations;
@@ -287,12 +287,12 @@ Status remove_location_options(Nodes& nodes, std::string_view consequence,
   return {};
 }
 
-Task<Result<vault::Identity>> read_identity(fs::FileSystem& files, async::EventLoop& loop,
-                                            std::string cluster) {
+Task<Result<backup_copy::Identity>> read_identity(fs::FileSystem& files, async::EventLoop& loop,
+                                                  std::string cluster) {
   const auto index = co_await read_archive(files, loop, index_path_in(files.root()));
   if (!index.ok() && index.code() != ErrorCode::kCorruptRecord) co_return index.error();
-  if (index.ok() && *index) co_return vault::Identity(cluster, **index, files.root());
-  vault::Identity unknown(cluster, {}, files.root());
+  if (index.ok() && *index) co_return backup_copy::Identity(cluster, **index, files.root());
+  backup_copy::Identity unknown(cluster, {}, files.root());
   unknown.take_over(model::Timestamp(INT64_MAX));  // Any run may have been its own.
   co_return unknown;
 }

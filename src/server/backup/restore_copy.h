@@ -2,9 +2,9 @@
 // loop. Format: docs/formats/backup.md.
 #pragma once
 
+#include "backup_copy/identity.h"
 #include "base/options.h"
 #include "server/backup/restore.h"
-#include "vault/identity.h"
 
 namespace strom::server::backup {
 
@@ -23,8 +23,8 @@ Status remove_location_options(Nodes& nodes, std::string_view consequence,
                                std::vector<std::string>& warnings);
 
 // Returns the identity of the cluster whose remote.data.dir is the root of `files`.
-async::Task<Result<vault::Identity>> read_identity(fs::FileSystem& files, async::EventLoop& loop,
-                                                   std::string cluster);
+async::Task<Result<backup_copy::Identity>> read_identity(fs::FileSystem& files, async::EventLoop& loop,
+                                                         std::string cluster);
 
 enum class RootUse : uint8_t {
   kUnknown,    // It has returned an error, or no response within a few seconds.

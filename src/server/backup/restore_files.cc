@@ -97,7 +97,7 @@ Error damaged_copy(std::vector<std::string> damage, std::string_view remedy) {
 }
 
 Status CopiedTables::add(const model::TablePath& path, TableRebase::Target target) {
-  const vault::TableCopy* copy = checkpoint_.find_table(path);
+  const backup_copy::TableCopy* copy = checkpoint_.find_table(path);
   if (copy == nullptr)
     return make_error(ErrorCode::kCorruptRecord, "the checkpoint lists no files of table {}", path);
   Table table{copy, STROM_TRY(TableRebase::make(checkpoint_.nodes, path, std::move(target)))};
@@ -106,7 +106,7 @@ Status CopiedTables::add(const model::TablePath& path, TableRebase::Target targe
   nodes_.merge(rebased);
   STROM_TRY(trim_lake_node(table));
   const std::string_view lake = data_of(nodes_, node_paths::lake_table(table.rebase.target().id));
-  for (const vault::File& file : copy->files) {
+  for (const backup_copy::File& file : copy->files) {
     std::string to = STROM_TRY(table.rebase.file(file.path));
     if (!TableRebase::is_document(to)) {
       moves_.push_back({vault_.path_of(file), std::move(to), file.content.size, file.content.crc32c});
@@ -150,7 +150,7 @@ Status CopiedTables::add_producers() {
       const std::string relative = fmt::format(
           "/{}/{}", model::remote_paths::producer_dir(file_name_of(path), table), file_name_of(uri));
       uri = files_.root() + relative;
-      for (const vault::File& file : checkpoint_.files) {
+      for (const backup_copy::File& file : checkpoint_.files) {
         if (file.path.ends_with(relative))
           moves_.push_back({vault_.path_of(file), uri, file.content.size, file.content.crc32c});
       }
@@ -169,7 +169,7 @@ Task<Status> CopiedTables::skip_written() {
     directories.insert({target.root + "/log" + own, target.root + "/kv" + own});
   }
   for (const std::string& directory : directories)
-    STROM_CO_TRY(co_await vault::skip_present(loop_, files_, directory, moves_, progress_));
+    STROM_CO_TRY(co_await backup_copy::skip_present(loop_, files_, directory, moves_, progress_));
   co_return Status();
 }
 
@@ -201,25 +201,25 @@ Task<Status> CopiedTables::load_documents(std::vector<std::string>& damage) {
 Task<Result<std::vector<std::string>>> CopiedTables::verify(OnProgress on_progress) {
   std::vector<std::string> damage;
   STROM_CO_TRY(co_await load_documents(damage));
-  std::vector<vault::Move> reads = moves_;
+  std::vector<backup_copy::Move> reads = moves_;
   std::vector<size_t> lake_tables;  // of each read after those
   for (size_t i = 0; i < tables_.size(); ++i) {
     if (!tables_[i].copy->lake) continue;
-    for (const vault::File& file : tables_[i].copy->lake->files) {
+    for (const backup_copy::File& file : tables_[i].copy->lake->files) {
       reads.push_back({vault_.path_of(file), file.path, file.content.size, file.content.crc32c});
       lake_tables.push_back(i);
     }
   }
-  vault::Progress progress = progress_;
-  vault::TransferOptions options{.from = vault::reader_of(vault_.files(), loop_)};
+  backup_copy::Progress progress = progress_;
+  backup_copy::TransferOptions options{.from = backup_copy::reader_of(vault_.files(), loop_)};
   options.on_progress = [&] {
     on_progress(progress);
     return Status();
   };
-  options.on_damage = [&](const vault::Move& move, const Error& error) {
+  options.on_damage = [&](const backup_copy::Move& move, const Error& error) {
     damage.push_back(fmt::format("{}; it is needed for {}", error.message, move.to));
   };
-  STROM_CO_TRY(co_await vault::transfer(loop_, reads, progress, std::move(options)));
+  STROM_CO_TRY(co_await backup_copy::transfer(loop_, reads, progress, std::move(options)));
   for (size_t i = 0; i < reads.size(); ++i) {
     if (reads[i].is_done) continue;
     (i < moves_.size() ? moves_[i].is_done : tables_[lake_tables[i - moves_.size()]].has_lake_damage) = true;
@@ -231,12 +231,12 @@ Task<Status> CopiedTables::write(OnProgress on_progress) {
   std::vector<std::string> damage;
   STROM_CO_TRY(co_await load_documents(damage));
   if (!damage.empty()) co_return Error{ErrorCode::kCorruptRecord, damage.front()};
-  vault::TransferOptions options{.from = vault::reader_of(vault_.files(), loop_), .to = &files_};
+  backup_copy::TransferOptions options{.from = backup_copy::reader_of(vault_.files(), loop_), .to = &files_};
   options.on_progress = [&] {
     on_progress(progress_);
     return Status();
   };
-  STROM_CO_TRY(co_await vault::transfer(loop_, moves_, progress_, std::move(options)));
+  STROM_CO_TRY(co_await backup_copy::transfer(loop_, moves_, progress_, std::move(options)));
   co_return co_await write_documents(files_, loop_, documents_);
 }
 
@@ -250,7 +250,8 @@ Result<std::vector<model::LakeRebase>> CopiedTables::lake_imports(const std::str
     const std::string_view node = data_of(nodes_, node_paths::lake_table(request.table.table_id));
     if (!node.empty()) request.node = STROM_TRY(model::LakeTableNode::parse_json(node));
     request.description = table.copy->lake->details;
-    for (const vault::File& file : table.copy->lake->files) request.objects[file.path] = vault_.path_of(file);
+    for (const backup_copy::File& file : table.copy->lake->files)
+      request.objects[file.path] = vault_.path_of(file);
     imports.push_back(std::move(request));
   }
   return imports;

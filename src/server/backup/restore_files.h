@@ -4,21 +4,21 @@
 //     add() each table -> verify() -> write()
 #pragma once
 
+#include "backup_copy/transfer.h"
+#include "backup_copy/vault.h"
 #include "model/lake_rebase.h"
 #include "server/backup/rebase.h"
 #include "server/backup/restore.h"
-#include "vault/transfer.h"
-#include "vault/vault.h"
 
 namespace strom::server::backup {
 
 class CopiedTables {
  public:
-  using OnProgress = std::function<void(const vault::Progress&)>;
+  using OnProgress = std::function<void(const backup_copy::Progress&)>;
 
   // All outlive it. `files` is the remote storage of the cluster that gets the tables.
-  CopiedTables(const vault::Vault& vault, const vault::Checkpoint& checkpoint, fs::FileSystem& files,
-               async::EventLoop& loop)
+  CopiedTables(const backup_copy::Vault& vault, const backup_copy::Checkpoint& checkpoint,
+               fs::FileSystem& files, async::EventLoop& loop)
       : vault_(vault), checkpoint_(checkpoint), files_(files), loop_(loop) {}
 
   // Fails with kCorruptRecord if the checkpoint lacks the table, or has a file that is not the table's.
@@ -46,12 +46,12 @@ class CopiedTables {
 
  private:
   struct Table {
-    const vault::TableCopy* copy;
+    const backup_copy::TableCopy* copy;
     TableRebase rebase;
     bool has_lake_damage = false;
   };
   struct Document {
-    const vault::File* file;
+    const backup_copy::File* file;
     size_t table;
     std::string to;
   };
@@ -60,16 +60,16 @@ class CopiedTables {
   async::Task<Status> load_document(Document document);
   async::Task<Status> load_documents(std::vector<std::string>& damage);
 
-  const vault::Vault& vault_;
-  const vault::Checkpoint& checkpoint_;
+  const backup_copy::Vault& vault_;
+  const backup_copy::Checkpoint& checkpoint_;
   fs::FileSystem& files_;
   async::EventLoop& loop_;
   std::vector<Table> tables_;
   Nodes nodes_;
-  std::vector<vault::Move> moves_;
+  std::vector<backup_copy::Move> moves_;
   std::vector<Document> unread_;
   Documents documents_;
-  vault::Progress progress_;
+  backup_copy::Progress progress_;
   std::vector<std::string> warnings_;
 };
 

@@ -4,7 +4,7 @@
 
 #include "model/cluster_marker.h"
 #include "model/node_paths.h"
-#include "s3/probes.h"
+#include "objectstore/probes.h"
 #include "server/backup/restore_copy.h"
 #include "server/storage/original_roots.h"
 
@@ -33,7 +33,7 @@ Task<Status> check_empty_root(fs::FileSystem& files, async::EventLoop& loop, std
   if (marked) co_return occupied_target(root, fmt::format("belongs to cluster {}", *marked));
   for (const fs::FileEntry& entry : STROM_CO_TRY(co_await files.list(loop, root))) {
     if (entry.name != "lost+found" && !entry.name.starts_with(kAttemptFile) &&
-        !entry.name.starts_with(ClusterMarker::kFile) && !entry.name.starts_with(s3::kProbePrefix))
+        !entry.name.starts_with(ClusterMarker::kFile) && !entry.name.starts_with(objectstore::kProbePrefix))
       co_return occupied_target(root, fmt::format("contains {}", entry.name));
   }
   co_return Status();
@@ -107,7 +107,7 @@ Task<Status> check_target(fs::FileSystem& files, async::EventLoop& loop, const R
   for (const std::string& directory : request.data_dirs)
     written.push_back(canonical_location(files, directory));
   for (const std::string& location : written) {
-    if (vault::is_within(location, canonical_location(files, copy_root)))
+    if (backup_copy::is_within(location, canonical_location(files, copy_root)))
       co_return make_error(
           ErrorCode::kInvalidConfig,
           "{} is inside the copy; give the new cluster other directories, also for strom.backup.copy.dir",
@@ -139,7 +139,7 @@ Task<Status> claim_target(fs::FileSystem& files, async::EventLoop& loop, const R
   co_return co_await write_documents(files, loop, markers);
 }
 
-Result<Nodes> rebase_cluster(const vault::Checkpoint& checkpoint, const RestoreRequest& request,
+Result<Nodes> rebase_cluster(const backup_copy::Checkpoint& checkpoint, const RestoreRequest& request,
                              const std::vector<RemoteDir>& roots, const std::string& cluster,
                              CopiedTables& tables, std::vector<std::string>& warnings) {
   for (const auto& [path, table] : STROM_TRY(tables_in(checkpoint.nodes))) {

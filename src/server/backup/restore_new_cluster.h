@@ -33,7 +33,7 @@ async::Task<Status> claim_target(fs::FileSystem& files, async::EventLoop& loop, 
 
 // Adds all tables and producers of `checkpoint` to `tables`, and returns the metadata of the new cluster, for
 // plan_restore(). Tables are spread over `roots` by their weights.
-Result<Nodes> rebase_cluster(const vault::Checkpoint& checkpoint, const RestoreRequest& request,
+Result<Nodes> rebase_cluster(const backup_copy::Checkpoint& checkpoint, const RestoreRequest& request,
                              const std::vector<RemoteDir>& roots, const std::string& cluster,
                              CopiedTables& tables, std::vector<std::string>& warnings);
 

@@ -42,9 +42,9 @@ class LakePort;
 class Pipelines;
 }  // namespace strom::coordinator
 
-namespace strom::s3 {
+namespace strom::objectstore {
 class S3FileSystem;
-}  // namespace strom::s3
+}  // namespace strom::objectstore
 
 namespace strom::rpc {
 class Activities;
@@ -170,7 +170,7 @@ struct ServerFacts {
   const CatalogListener* catalog = nullptr;         // It may be null.
   auth::AccessControl* access = nullptr;            // any thread
   Identity* identity = nullptr;                     // any thread
-  s3::S3FileSystem* s3 = nullptr;                   // what `remote` wraps, if the server uses S3
+  objectstore::S3FileSystem* s3 = nullptr;          // what `remote` wraps, if the server uses S3
   // With strom.backup.dir: that directory, and `remote` as what it then is.
   std::string backup_dir = {};
   backup::DeferredDeletions* deletions = nullptr;

@@ -8,7 +8,7 @@
 #include "fs/uri.h"
 #include "model/store_option_names.h"
 #include "model/store_settings.h"
-#include "s3/config.h"
+#include "objectstore/config.h"
 
 namespace strom::server {
 
@@ -28,11 +28,12 @@ model::Properties s3_address(const model::Properties& store) {
   }
   const auto options = Options::from_settings(settings);
   if (!options.ok()) return {};
-  const auto config = s3::Config::from(*options, s3::process_environment);
+  const auto config = objectstore::Config::from(*options, objectstore::process_environment);
   if (!config.ok()) return {};
   const auto is_given = [&](Option<std::string> option, std::initializer_list<const char*> variables) {
-    return !options->get(option).empty() ||
-           std::ranges::any_of(variables, [](auto name) { return !s3::process_environment(name).empty(); });
+    return !options->get(option).empty() || std::ranges::any_of(variables, [](auto name) {
+      return !objectstore::process_environment(name).empty();
+    });
   };
   const bool has_endpoint = is_given(option::kS3Endpoint, {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"});
   model::Properties address;

@@ -5,7 +5,7 @@
 #include "base/logging.h"
 #include "base/options_dynamic.h"
 #include "model/node_paths.h"
-#include "s3/s3_file_system.h"
+#include "objectstore/s3_file_system.h"
 
 namespace strom::server {
 
@@ -45,7 +45,7 @@ Task<Status> DynamicOptions::refresh() {
   const auto config = STROM_CO_TRY(model::DynamicConfig::parse_json(as_text(node->data)));
   version_ = node->version;
   apply(config);
-  if (s3::S3FileSystem* store = services_.facts().s3)
+  if (objectstore::S3FileSystem* store = services_.facts().s3)
     store->set_read_only_clients(current_.get(option::kS3ReadOnlyClients));
   const Status secured = co_await apply_access_(current_);
   if (!secured.ok())

@@ -6,8 +6,8 @@
 #include "base/options_dynamic.h"
 #include "base/options_known.h"
 #include "metastore/etcd/config.h"
-#include "s3/responses.h"
-#include "s3/s3_file_system.h"
+#include "objectstore/responses.h"
+#include "objectstore/s3_file_system.h"
 #include "server/cluster/identity.h"
 #include "server/cluster/server_tls.h"
 #include "server/core/client_faults.h"
@@ -97,7 +97,7 @@ void write_remote_status(const LogTiering::RootHealth& roots, const LeaderTotals
   }
   remote.set_error(error);
   if (root_failed) remote.set_failing_since_ms(roots.failing_since.value);
-  auto key = s3::option_to_check(remote.error());
+  auto key = objectstore::option_to_check(remote.error());
   // Reads take a missing bucket and a denied login for an outage, but neither ends by itself.
   if (root_failed && fs::is_transient(roots.status.error()) && cause != Cause::kDenied &&
       key != "remote.data.dir")
@@ -113,7 +113,7 @@ void write_remote_status(const LogTiering::RootHealth& roots, const LeaderTotals
 }
 
 // A failed startup check explains the failures of uploads, so it replaces their error.
-void write_s3_checks(const s3::S3FileSystem& store, proto::PbServerStatus& status) {
+void write_s3_checks(const objectstore::S3FileSystem& store, proto::PbServerStatus& status) {
   for (const std::string& weakness : store.weaknesses()) {
     proto::PbHealthIssue& issue = *status.add_identity_issues();
     issue.set_code("conditional_writes_missing");
@@ -137,7 +137,8 @@ void write_s3_checks(const s3::S3FileSystem& store, proto::PbServerStatus& statu
   }
   if (!tokens.ok()) remote.set_token_error(tokens.error().message);
   if (root.ok()) return;
-  const auto key = fs::is_transient(root.error()) ? std::nullopt : s3::option_to_check(root.error().message);
+  const auto key =
+      fs::is_transient(root.error()) ? std::nullopt : objectstore::option_to_check(root.error().message);
   remote.set_error(root.error().message);
   remote.set_state(key ? "misconfigured" : "failing");
   remote.clear_config_key();
@@ -229,7 +230,7 @@ async::Task<Result<proto::PbServerStatus>> LocalStatus::read(bool with_config) c
       may_use_pool(home_) ? async::run_on(services_.runtime().pool(), services_.loop(), process_status)
                           : async::ready(process_status()));
   if (home_.directories != nullptr) STROM_CO_TRY(co_await add_storage(status));
-  if (const s3::S3FileSystem* store = services_.facts().s3) write_s3_checks(*store, status);
+  if (const objectstore::S3FileSystem* store = services_.facts().s3) write_s3_checks(*store, status);
   if (with_config && may_use_pool(home_)) {
     const tls::Settings etcd = metastore::EtcdConfig::from(home_.options->current()).tls;
     const auto expiries = co_await async::run_on(

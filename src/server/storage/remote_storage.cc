@@ -11,9 +11,9 @@
 #include "fs/transfer_budget.h"
 #include "model/node_paths.h"
 #include "model/registration.h"
-#include "s3/aws_transport.h"
-#include "s3/counting_transport.h"
-#include "s3/s3_file_system.h"
+#include "objectstore/aws_transport.h"
+#include "objectstore/counting_transport.h"
+#include "objectstore/s3_file_system.h"
 #include "server/cluster/cluster_id.h"
 #include "server/metadata/dynamic_options.h"
 
@@ -30,7 +30,7 @@ std::string s3_usage_node(const std::string& url) {
   return fmt::format("{}/{}", model::node_paths::kS3Endpoints, percent_encode(url));
 }
 
-std::string s3_root_url(const s3::Config& config, const s3::Location& root) {
+std::string s3_root_url(const objectstore::Config& config, const objectstore::Location& root) {
   return fmt::format("{}/{}/{}", config.endpoint.url(), root.bucket, root.key);
 }
 
@@ -42,8 +42,8 @@ Task<Status> record_s3_usage(metastore::Metastore& store, std::string url) {
 }
 
 // Succeeds if the cluster's history shows that `failure` is the store's fault, not the configuration's.
-Task<Status> excuse_s3_failure(metastore::Metastore& store, const s3::Config& config, s3::Location root,
-                               Error failure) {
+Task<Status> excuse_s3_failure(metastore::Metastore& store, const objectstore::Config& config,
+                               objectstore::Location root, Error failure) {
   const bool reached = STROM_CO_TRY(co_await store.get(s3_usage_node(config.endpoint.url()))).has_value();
   if (fs::is_transient(failure)) {
     if (reached) co_return Status();
@@ -51,7 +51,7 @@ Task<Status> excuse_s3_failure(metastore::Metastore& store, const s3::Config& co
                          failure.message, config.endpoint.url(),
                          config.kind == StoreKind::kAzure && !config.path_style
                              ? "remote.data.dir"
-                             : s3::option_names(config.kind).endpoint);
+                             : objectstore::option_names(config.kind).endpoint);
   }
   if (STROM_CO_TRY(co_await store.get(s3_usage_node(s3_root_url(config, root))))) co_return Status();
   // The first release recorded only the endpoint, and roots that were added at run time were never checked.
@@ -72,20 +72,21 @@ Task<Result<std::optional<std::string>>> recorded_remote_root(metastore::Metasto
 
 }  // namespace
 
-bool uses_s3(const Options& options) { return s3::Config::is_enabled(options); }
+bool uses_s3(const Options& options) { return objectstore::Config::is_enabled(options); }
 
 Result<std::unique_ptr<fs::FileSystem>> open_s3(async::Runtime& runtime, const Options& options,
                                                 const std::optional<MetricScope>& metrics,
                                                 std::optional<size_t> connections) {
-  const auto configure = s3::S3FileSystem::configured_by(options);
-  s3::Config config = STROM_TRY(configure(s3::Config::kind_in_use(options).value_or(StoreKind::kS3)));
+  const auto configure = objectstore::S3FileSystem::configured_by(options);
+  objectstore::Config config =
+      STROM_TRY(configure(objectstore::Config::kind_in_use(options).value_or(StoreKind::kS3)));
   if (const auto kind = store_kind_of(options.get(option::kBackupDir))) STROM_TRY(configure(*kind));
   config.max_connections = connections.value_or(config.max_connections);
-  auto transport = s3::make_aws_transport(config);
+  auto transport = objectstore::make_aws_transport(config);
   if (!transport.ok()) return Error{ErrorCode::kInvalidConfig, transport.error().message};
-  if (metrics) *transport = s3::count_requests(*transport, *metrics);
-  return s3::S3FileSystem::open(runtime, options.get(option::kRemoteDataDir), std::move(config),
-                                *std::move(transport), configure);
+  if (metrics) *transport = objectstore::count_requests(*transport, *metrics);
+  return objectstore::S3FileSystem::open(runtime, options.get(option::kRemoteDataDir), std::move(config),
+                                         *std::move(transport), configure);
 }
 
 std::shared_ptr<fs::TransferBudget> transfer_budget(const Options& options) {
@@ -96,11 +97,11 @@ std::shared_ptr<fs::TransferBudget> transfer_budget(const Options& options) {
 Task<Status> verify_s3(fs::FileSystem& files, const Options& options, metastore::Metastore& store,
                        async::EventLoop& loop) {
   if (!uses_s3(options)) co_return Status();
-  auto& remote = dynamic_cast<s3::S3FileSystem&>(files);
-  const s3::Config& config = remote.config();
+  auto& remote = dynamic_cast<objectstore::S3FileSystem&>(files);
+  const objectstore::Config& config = remote.config();
   std::vector<std::string> passed;
   bool reachable = true;
-  for (const s3::Location& root : config.roots) {
+  for (const objectstore::Location& root : config.roots) {
     const Status verified = co_await remote.verify_root(loop, root);
     if (verified.ok()) {
       passed.insert(passed.end(), {config.endpoint.url(), s3_root_url(config, root)});
@@ -120,7 +121,7 @@ Task<Status> verify_s3(fs::FileSystem& files, const Options& options, metastore:
   co_return Status();
 }
 
-Task<void> watch_s3(s3::S3FileSystem& remote, async::TaskScope& scope) {
+Task<void> watch_s3(objectstore::S3FileSystem& remote, async::TaskScope& scope) {
   async::Backoff backoff({kShortestS3Recheck, kLongestS3Recheck});
   while (co_await async::sleep_for(scope.loop(), backoff.next(0), &scope.stop_source()) ==
          async::WaitResult::kTimeout) {

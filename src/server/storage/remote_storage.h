@@ -22,7 +22,7 @@ std::shared_ptr<fs::TransferBudget> transfer_budget(const Options& options);
 async::Task<Status> verify_s3(fs::FileSystem& files, const Options& options, metastore::Metastore& store,
                               async::EventLoop& loop);
 // Repeats failed checks and token requests until `scope` stops, so that health recovers with the store.
-async::Task<void> watch_s3(s3::S3FileSystem& remote, async::TaskScope& scope);
+async::Task<void> watch_s3(objectstore::S3FileSystem& remote, async::TaskScope& scope);
 
 // The entries of remote.data.dirs, which may change at run time.
 async::Task<Result<std::vector<std::string>>> listed_remote_roots(const Services& services);

@@ -7,10 +7,10 @@
 #include "coordinator/registrations.h"
 #include "coordinator/wal/rules.h"
 #include "fs/uri.h"
+#include "objectstore/s3_file_system.h"
 #include "remote/wal/stream.h"
 #include "rpc/proto/wal.pb.h"
 #include "rpc/typed.h"
-#include "s3/s3_file_system.h"
 #include "server/backup/backup.h"
 #include "server/backup/deferred_deletions.h"
 #include "server/convert/names.h"
@@ -94,7 +94,7 @@ Task<Status> WalKeeper::admit(coordinator::CreateTable event) {
                    "remote.log.task-interval-duration above 0"};
   }
   const Store store{files_, scope_.loop(), scope_.deadline_after(kKeeperTimeout)};
-  if (s3::S3FileSystem* objects = home_.facts().s3; usable.ok() && objects != nullptr)
+  if (objectstore::S3FileSystem* objects = home_.facts().s3; usable.ok() && objects != nullptr)
     usable = co_await objects->try_conditional_writes(store.loop, files_.root(), store.deadline);
   if (usable.ok()) usable = co_await store.check_guarantees(home_.runtime().random());
   if (scope_.stopping()) co_return no_coordinator();  // A cancelled probe says nothing about the store.

@@ -7,8 +7,8 @@
 #include <arrow/type.h>
 
 #include "model/store_settings.h"
-#include "query/bucket_tail.h"
-#include "query/pruning.h"
+#include "scan/bucket_tail.h"
+#include "scan/pruning.h"
 #include "sql/direct/column_sql.h"
 
 namespace strom::sql {
@@ -48,24 +48,24 @@ struct FileLayout {
 
 class DirectPlanner {
  public:
-  DirectPlanner(const query::ScanParts& parts, DirectPlan& plan)
+  DirectPlanner(const scan::ScanParts& parts, DirectPlan& plan)
       : parts_(parts),
         types_(plan.types),
         plan_(plan),
         schema_(columnar::row_schema(plan.request.table.schema.columns())),
-        ranges_(query::column_ranges(plan.request.table, plan.request.filter)),
-        key_(query::bucket_local_key(plan.request.table)) {
+        ranges_(scan::column_ranges(plan.request.table, plan.request.filter)),
+        key_(scan::bucket_local_key(plan.request.table)) {
     has_joinable_key_ = !key_.empty() && std::ranges::all_of(key_, [this](const std::string& name) {
       return is_joinable_key(*schema_->GetFieldByName(name)->type());
     });
   }
 
-  Status add(query::PlanStep step) {
-    const auto tail = step.changes ? std::optional(query::TailRange{*step.changes, step.from}) : std::nullopt;
-    std::optional<query::PlainSplits> plain;
-    if (query::may_hide_by_position(step.splits, tail) &&
+  Status add(scan::PlanStep step) {
+    const auto tail = step.changes ? std::optional(scan::TailRange{*step.changes, step.from}) : std::nullopt;
+    std::optional<scan::PlainSplits> plain;
+    if (scan::may_hide_by_position(step.splits, tail) &&
         (!tail || is_one_pass(step.splits.front(), tail->bucket.end - tail->from)))
-      plain = STROM_TRY(query::hide_by_position(parts_, step.splits, tail));
+      plain = STROM_TRY(scan::hide_by_position(parts_, step.splits, tail));
     const bool has_changes = tail && !plain;
     const int64_t changes = has_changes ? step.changes->end - step.from : 0;
     KeyGroup group{has_changes ? step.changes : std::nullopt, step.from};
@@ -92,11 +92,11 @@ class DirectPlanner {
       plan_.rest.push_back(std::move(step));
     } else if (step.changes) {
       if (plain && left.empty()) left.push_back(without_rows(step.splits.front()));
-      plan_.rest.push_back(query::merge_step(*step.changes, std::move(left), step.from, nullptr, false));
+      plan_.rest.push_back(scan::merge_step(*step.changes, std::move(left), step.from, nullptr, false));
     } else {
       for (Split& split : left)
-        plan_.rest.push_back(key_.empty() ? query::split_step(std::move(split))
-                                          : query::current_step(std::move(split)));
+        plan_.rest.push_back(key_.empty() ? scan::split_step(std::move(split))
+                                          : scan::current_step(std::move(split)));
     }
     if (any_direct && (group.changes || !group.with_newer_records.empty()))
       plan_.groups.push_back(std::move(group));
@@ -110,7 +110,7 @@ class DirectPlanner {
     return {.partition = split.partition,
             .bucket = split.bucket,
             .open = [](const columnar::SchemaPtr&) -> Result<columnar::BatchStream> {
-              return query::no_batches();
+              return scan::no_batches();
             },
             .files = std::make_shared<const columnar::SplitFiles>(columnar::SplitFiles{
                 .store = files.store, .lake_field = files.lake_field, .keyed = files.keyed})};
@@ -124,7 +124,7 @@ class DirectPlanner {
       bytes += file.bytes;
       rows += file.rows;
     }
-    return query::kTailBytesPerKey +
+    return scan::kTailBytesPerKey +
            (kAssumedCompression * std::max<int64_t>(bytes, 0) / std::max<int64_t>(rows, 1));
   }
 
@@ -201,7 +201,7 @@ class DirectPlanner {
     return true;
   }
 
-  const query::ScanParts& parts_;
+  const scan::ScanParts& parts_;
   const std::vector<std::string>& types_;
   DirectPlan& plan_;
   const columnar::SchemaPtr schema_;
@@ -223,9 +223,9 @@ std::optional<std::string> local_path_of(const std::string& path) {
   return normal;
 }
 
-bool is_direct_candidate(const query::Source& source, const model::TableInfo& table) {
+bool is_direct_candidate(const scan::Source& source, const model::TableInfo& table) {
   if (!source.use_lake || !table.options.lake_enabled || !table.options.lake_format ||
-      query::hides_expired_rows(table))
+      scan::hides_expired_rows(table))
     return false;
   const model::LakeFormat format = *table.options.lake_format;
   const model::Properties catalog =
@@ -235,10 +235,10 @@ bool is_direct_candidate(const query::Source& source, const model::TableInfo& ta
          may_read_directly(*columnar::row_schema(table.schema.columns()));
 }
 
-Result<DirectPlan> plan_direct(const query::ScanParts& parts, const std::vector<std::string>& types) {
-  DirectPlan plan{STROM_TRY(query::plan_steps(parts)), parts.request(), types};
+Result<DirectPlan> plan_direct(const scan::ScanParts& parts, const std::vector<std::string>& types) {
+  DirectPlan plan{STROM_TRY(scan::plan_steps(parts)), parts.request(), types};
   DirectPlanner planner(parts, plan);
-  for (query::PlanStep& step : std::exchange(plan.scan->steps, {})) STROM_TRY(planner.add(std::move(step)));
+  for (scan::PlanStep& step : std::exchange(plan.scan->steps, {})) STROM_TRY(planner.add(std::move(step)));
   return plan;
 }
 

@@ -9,7 +9,7 @@
 
 #include "columnar/key_set.h"
 #include "columnar/split_files.h"
-#include "query/scan_plan.h"
+#include "scan/scan_plan.h"
 
 namespace strom::sql {
 
@@ -42,21 +42,21 @@ struct FileBranch {
 };
 
 struct DirectPlan {
-  std::shared_ptr<query::ScanPlan> scan;  // It owns the lake table, which the other members use.
-  query::ScanRequest request;             // without columns
-  std::vector<std::string> types;         // DuckDB's names for the types of the table's columns
+  std::shared_ptr<scan::ScanPlan> scan;  // It owns the lake table, which the other members use.
+  scan::ScanRequest request;             // without columns
+  std::vector<std::string> types;        // DuckDB's names for the types of the table's columns
   std::vector<KeyGroup> groups = {};
   std::vector<FileBranch> branches = {};
-  std::vector<query::PlanStep> rest = {};
+  std::vector<scan::PlanStep> rest = {};
 };
 
 // Nullopt unless DuckDB, given the result, would open this very file and no other.
 std::optional<std::string> local_path_of(const std::string& path);
 
 // Whether the table has a local lake and only types that both readers treat alike. It does no I/O.
-bool is_direct_candidate(const query::Source& source, const model::TableInfo& table);
+bool is_direct_candidate(const scan::Source& source, const model::TableInfo& table);
 
 // `types` become those of the plan, which may have no branches.
-Result<DirectPlan> plan_direct(const query::ScanParts& parts, const std::vector<std::string>& types);
+Result<DirectPlan> plan_direct(const scan::ScanParts& parts, const std::vector<std::string>& types);
 
 }  // namespace strom::sql

@@ -84,12 +84,12 @@ Result<std::optional<std::string>> DirectScans::plan_replacement(const TableRefe
   const std::optional<std::string> none;
   // If the plan is not used, Strom's reader gives the same warnings.
   std::vector<std::string> warnings;
-  query::Source quiet = catalog_.source();
+  scan::Source quiet = catalog_.source();
   quiet.warn = [&warnings](const std::string& text) { warnings.push_back(text); };
-  query::ScanRequest request{
+  scan::ScanRequest request{
       .table = table, .filter = learned_filter(table.path), .cut = catalog_.cut_of(reference)};
-  const auto parts = STROM_TRY(query::ScanParts::make(quiet, std::move(request), &catalog_.cancelled()));
-  if (query::filter_names_keys(*parts)) return none;
+  const auto parts = STROM_TRY(scan::ScanParts::make(quiet, std::move(request), &catalog_.cancelled()));
+  if (scan::filter_names_keys(*parts)) return none;
   const auto types = STROM_TRY(imported_types(context, *columnar::row_schema(table.schema.columns())));
   const auto plan = std::make_shared<DirectPlan>(STROM_TRY(plan_direct(*parts, types)));
   if (plan->branches.empty()) return none;

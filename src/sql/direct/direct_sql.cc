@@ -32,7 +32,7 @@ std::string visible_call(const DirectPlan& plan, const FileBranch& branch, const
   if (std::ranges::any_of(branch.files,
                           [](const DirectFile& file) { return file.changed_keys != nullptr; })) {
     const model::TableInfo& table = plan.request.table;
-    for (const std::string& name : query::bucket_local_key(table)) {
+    for (const std::string& name : scan::bucket_local_key(table)) {
       const size_t index = table.schema.index_of(name).value();
       const model::DataType& type = table.schema.columns()[index].type;
       // DuckDB stores only the widest decimals as Arrow does.

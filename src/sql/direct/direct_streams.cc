@@ -18,8 +18,8 @@ constexpr size_t kPlanningThreads = 4;
 // Parts that cursors take one after another.
 struct PartQueue {
   std::shared_ptr<const DirectPlan> plan;
-  std::unique_ptr<query::ScanParts> maker;
-  std::vector<query::Part> parts = {};
+  std::unique_ptr<scan::ScanParts> maker;
+  std::vector<scan::Part> parts = {};
   std::atomic<size_t> taken = 0;
   std::atomic<size_t> finished = 0;
 
@@ -54,7 +54,7 @@ OpenScan scan_of_queue(const std::shared_ptr<PartQueue>& queue) {
 
 DirectStream rest_stream(const DirectContext& context) {
   DirectStream stream{columnar::row_schema(context.plan->request.table.schema.columns())};
-  for (const query::PlanStep& step : context.plan->rest) stream.estimated_rows += step.estimated_rows;
+  for (const scan::PlanStep& step : context.plan->rest) stream.estimated_rows += step.estimated_rows;
   stream.open = [context, schema = stream.schema](const std::vector<size_t>& columns) -> Result<OpenScan> {
     std::vector<std::string> names;
     names.reserve(columns.size());
@@ -62,19 +62,19 @@ DirectStream rest_stream(const DirectContext& context) {
     const auto queue = std::make_shared<PartQueue>();
     queue->plan = context.plan;
     queue->maker = STROM_TRY(parts_for_columns(context, std::move(names), true));
-    queue->parts = query::parts_of_steps(context.plan->rest, *queue->maker);
+    queue->parts = scan::parts_of_steps(context.plan->rest, *queue->maker);
     return scan_of_queue(queue);
   };
   return stream;
 }
 
-Result<std::unique_ptr<query::ScanParts>> parts_for_columns(const DirectContext& context,
-                                                            std::vector<std::string> columns,
-                                                            bool dictionaries) {
-  query::ScanRequest request = context.plan->request;
+Result<std::unique_ptr<scan::ScanParts>> parts_for_columns(const DirectContext& context,
+                                                           std::vector<std::string> columns,
+                                                           bool dictionaries) {
+  scan::ScanRequest request = context.plan->request;
   request.columns = std::move(columns);
   request.dictionaries = dictionaries;
-  return query::ScanParts::make(context.source, std::move(request), &context.cancelled);
+  return scan::ScanParts::make(context.source, std::move(request), &context.cancelled);
 }
 
 Status run_planning_jobs(const std::vector<std::function<Status()>>& jobs) {

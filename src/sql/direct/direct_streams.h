@@ -21,7 +21,7 @@ struct DirectStream {
 
 // The source and the flag outlive the streams.
 struct DirectContext {
-  const query::Source& source;
+  const scan::Source& source;
   const std::atomic<bool>& cancelled;
   std::shared_ptr<const DirectPlan> plan;
 };
@@ -30,9 +30,9 @@ struct DirectContext {
 DirectStream rest_stream(const DirectContext& context);
 
 // Makes the parts of the plan's scan with these columns.
-Result<std::unique_ptr<query::ScanParts>> parts_for_columns(const DirectContext& context,
-                                                            std::vector<std::string> columns,
-                                                            bool dictionaries);
+Result<std::unique_ptr<scan::ScanParts>> parts_for_columns(const DirectContext& context,
+                                                           std::vector<std::string> columns,
+                                                           bool dictionaries);
 // Starts the jobs in order, a few at a time, and none after a failure. Returns the first error.
 Status run_planning_jobs(const std::vector<std::function<Status()>>& jobs);
 

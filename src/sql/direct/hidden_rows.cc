@@ -12,7 +12,7 @@ constexpr size_t kHidingMemoryFactor = 4;
 
 class HiddenRowLoader {
  public:
-  HiddenRowLoader(const query::ScanParts& keys, size_t held_bytes) : keys_(keys), held_bytes_(held_bytes) {}
+  HiddenRowLoader(const scan::ScanParts& keys, size_t held_bytes) : keys_(keys), held_bytes_(held_bytes) {}
 
   size_t held_bytes() const { return held_bytes_; }
 
@@ -56,13 +56,13 @@ class HiddenRowLoader {
 
   Status hold(size_t bytes) {
     const size_t held = held_bytes_ += bytes;
-    const query::Source& source = keys_.source();
+    const scan::Source& source = keys_.source();
     if (held / kHidingMemoryFactor <= source.merge_bytes && held <= source.changed_key_bytes) return {};
     return make_error(ErrorCode::kRecordTooLarge, "the changed keys of {} exceed their memory",
                       keys_.request().table.path);
   }
 
-  const query::ScanParts& keys_;
+  const scan::ScanParts& keys_;
   const size_t empty_set_bytes_ = columnar::KeySet(keys_.schema()).memory_bytes();
   std::atomic<size_t> held_bytes_;
 };
@@ -70,7 +70,7 @@ class HiddenRowLoader {
 }  // namespace
 
 Status load_hidden_rows(const DirectContext& context, DirectPlan& plan, size_t& held_bytes) {
-  const auto keys = STROM_TRY(parts_for_columns(context, query::bucket_local_key(plan.request.table), false));
+  const auto keys = STROM_TRY(parts_for_columns(context, scan::bucket_local_key(plan.request.table), false));
   HiddenRowLoader loader(*keys, held_bytes);
   std::vector<std::function<Status()>> jobs;
   std::vector<std::vector<DirectFile*>> by_group(plan.groups.size());

@@ -28,7 +28,7 @@ bool may_copy_tail(const DirectPlan& plan) {
   int64_t stored_rows = 0;
   int64_t tail_rows = 0;
   for (const DirectFile& file : branch.files) stored_rows += file.file->rows;
-  for (const query::PlanStep& step : plan.rest) tail_rows += step.estimated_rows;
+  for (const scan::PlanStep& step : plan.rest) tail_rows += step.estimated_rows;
   // All columns are copied, which should cost no more than reading one column of the files.
   return tail_rows <= std::min(stored_rows / 2, kMaxTailValues) / std::ssize(columns);
 }
@@ -45,7 +45,7 @@ Result<std::shared_ptr<const columnar::ScratchParquet>> copy_tail(const DirectCo
       context, columnar::row_schema(plan.request.table.schema.columns())->field_names(), false));
   std::mutex writing;
   size_t bytes = 0;
-  const auto copy = [&](const query::Part& part) -> Status {
+  const auto copy = [&](const scan::Part& part) -> Status {
     columnar::BatchStream batches = STROM_TRY(part());
     while (const columnar::Batch batch = STROM_TRY(batches())) {
       STROM_TRY(maker->check_running());
@@ -58,7 +58,7 @@ Result<std::shared_ptr<const columnar::ScratchParquet>> copy_tail(const DirectCo
     return {};
   };
   std::vector<std::function<Status()>> jobs;
-  for (query::Part& part : query::parts_of_steps(plan.rest, *maker))
+  for (scan::Part& part : scan::parts_of_steps(plan.rest, *maker))
     jobs.emplace_back([&copy, part = std::move(part)] { return copy(part); });
   STROM_TRY(run_planning_jobs(jobs));
   STROM_TRY(file->finish());

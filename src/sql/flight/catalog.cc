@@ -45,14 +45,14 @@ Result<std::vector<std::string>> sorted_matches(Result<std::vector<std::string>>
   return names;
 }
 
-Result<std::vector<std::string>> matching_databases(const query::Source& source, std::string_view pattern) {
+Result<std::vector<std::string>> matching_databases(const scan::Source& source, std::string_view pattern) {
   return sorted_matches(source.ask([&](client::Admin&, async::Deadline until) {
     return client::visible_databases(source.connection, until);
   }),
                         pattern);
 }
 
-Result<std::optional<model::TableInfo>> listed_table(const query::Source& source,
+Result<std::optional<model::TableInfo>> listed_table(const scan::Source& source,
                                                      const model::TablePath& path) {
   if (!path.validate().ok()) return std::optional<model::TableInfo>();
   auto table = source.ask(&client::Admin::table, path);
@@ -80,7 +80,7 @@ std::shared_ptr<arrow::Field> described_column(const model::TablePath& path, con
   return arrow::field(column.name, columnar::arrow_type(column.type), column.type.nullable, metadata);
 }
 
-Status list_tables_of(const query::Source& source, const std::string& database, const FlightCommand& command,
+Status list_tables_of(const scan::Source& source, const std::string& database, const FlightCommand& command,
                       ListedRows& found) {
   auto names = source.ask(&client::Admin::list_tables, database);
   for (const std::string& name : STROM_TRY(sorted_matches(std::move(names), command.table))) {
@@ -99,7 +99,7 @@ Status list_tables_of(const query::Source& source, const std::string& database, 
   return {};
 }
 
-Status list_views_of(const query::Source& source, const std::string& database, const FlightCommand& command,
+Status list_views_of(const scan::Source& source, const std::string& database, const FlightCommand& command,
                      ListedRows& found) {
   const auto views = source.ask([&](client::Admin&, async::Deadline until) {
     return client::list_views(source.connection, database, until);
@@ -131,7 +131,7 @@ void sort_listed_tables(ListedRows& found) {
   found = std::move(sorted);
 }
 
-Status list_catalog_tables(const query::Source& source, const FlightCommand& command, ListedRows& found) {
+Status list_catalog_tables(const scan::Source& source, const FlightCommand& command, ListedRows& found) {
   const auto is_wanted = [&](std::string_view type) {
     return command.table_types.empty() || std::ranges::count(command.table_types, type) > 0;
   };
@@ -143,7 +143,7 @@ Status list_catalog_tables(const query::Source& source, const FlightCommand& com
   return {};
 }
 
-Status list_catalog_keys(const query::Source& source, const FlightCommand& command, ListedRows& found) {
+Status list_catalog_keys(const scan::Source& source, const FlightCommand& command, ListedRows& found) {
   const std::vector<std::string> databases =
       command.database.empty() ? STROM_TRY(matching_databases(source, "")) : std::vector{command.database};
   for (const std::string& database : databases) {
@@ -157,7 +157,7 @@ Status list_catalog_keys(const query::Source& source, const FlightCommand& comma
   return {};
 }
 
-Status list_in_cluster(const query::Source& source, const FlightCommand& command, ListedRows& found) {
+Status list_in_cluster(const scan::Source& source, const FlightCommand& command, ListedRows& found) {
   if (command.type == ListingType::kTables) return list_catalog_tables(source, command, found);
   if (command.type == ListingType::kPrimaryKeys) return list_catalog_keys(source, command, found);
   for (const std::string& database : STROM_TRY(matching_databases(source, command.database)))
@@ -228,7 +228,7 @@ Result<std::vector<columnar::Batch>> list_catalog(const FlightOptions& options,
   } else if (command.type != ListingType::kForeignKeys &&
              matches_like_pattern(kCatalogName, command.catalog)) {
     const Status listed = options.with_cluster(
-        user, [&](const query::Source& source) { return list_in_cluster(source, command, found); });
+        user, [&](const scan::Source& source) { return list_in_cluster(source, command, found); });
     if (!listed.ok()) return query_failure(listed.error());
   }
   return split_by_bytes(STROM_TRY(listing_batch(command, found)));

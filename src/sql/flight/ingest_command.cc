@@ -57,7 +57,7 @@ Result<model::TablePath> ingest_target(const FlightCaller& caller, const FlightC
 }
 
 // Returns the path in the cluster's spelling, as SQL would find it.
-Result<model::TablePath> ingest_spelling(const query::Source& source, model::TablePath path) {
+Result<model::TablePath> ingest_spelling(const scan::Source& source, model::TablePath path) {
   SqlCatalog catalog(source, path.database);
   // A user may have the right to create a table without the right to describe it.
   const auto table = find_target_table(catalog, path);
@@ -69,7 +69,7 @@ Result<model::TablePath> ingest_spelling(const query::Source& source, model::Tab
 }
 
 // Returns nullopt unless an existing table was dropped.
-Result<std::optional<TableReplacement>> prepare_ingest_table(const query::Source& source,
+Result<std::optional<TableReplacement>> prepare_ingest_table(const scan::Source& source,
                                                              const model::TablePath& path,
                                                              const FlightCommand& command,
                                                              const arrow::Schema& schema, IngestTable table) {
@@ -125,7 +125,7 @@ Result<int64_t> run_ingest(const FlightOptions& options, FlightStatements& state
         format_duration(options.sandbox.time_limit), acknowledged);
   };
   std::optional<TableReplacement> replacement;
-  const Status written = options.with_cluster(caller.user, [&](query::Source source) -> Status {
+  const Status written = options.with_cluster(caller.user, [&](scan::Source source) -> Status {
     source.warn = [&caller](const std::string& text) { caller.warnings->add(text); };
     if (watch.stopped()) return make_error(kQueryInterrupted, "the ingest was cancelled");
     path = STROM_TRY(ingest_spelling(source, path));

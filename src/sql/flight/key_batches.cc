@@ -5,7 +5,7 @@
 #include <arrow/type.h>
 
 #include "columnar/arrow_status.h"
-#include "query/key_lookup.h"
+#include "scan/key_lookup.h"
 
 namespace strom::sql {
 
@@ -106,7 +106,7 @@ Result<columnar::Batch> exported_batch(const serve::KeyResult& result, const col
   columns.reserve(result.description->columns.size());
   for (const serve::KeyColumn& column : result.description->columns)
     columns.push_back({std::to_string(columns.size()), with_exported_layout(column.type)});
-  const columnar::Batch batch = STROM_TRY(query::batch_of_rows(columns, result.rows));
+  const columnar::Batch batch = STROM_TRY(scan::batch_of_rows(columns, result.rows));
   arrow::ArrayVector arrays;
   for (int i = 0; i < batch->num_columns(); ++i)
     arrays.push_back(STROM_TRY(columnar::from_arrow(batch->column(i)->View(schema->field(i)->type()))));

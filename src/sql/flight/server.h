@@ -6,14 +6,14 @@
 #include <functional>
 #include <string>
 
-#include "query/source.h"
 #include "rpc/client_security.h"
+#include "scan/source.h"
 #include "serve/workers/request.h"
 #include "sql/flight/logins.h"
 
 namespace strom::sql {
 
-using ClusterWork = std::function<Status(const query::Source&)>;
+using ClusterWork = std::function<Status(const scan::Source&)>;
 
 struct FlightOptions {
   std::string host;

@@ -112,7 +112,7 @@ class ClusterObjects {
   Result<PgRelations> fetch_relations(std::vector<PgSchema> schemas, bool with_columns);
 
   SqlCatalog& catalog_;
-  const query::Source& source_;
+  const scan::Source& source_;
   ViewTypes view_types_;
   std::string public_;
   bool selects_public_ = false;

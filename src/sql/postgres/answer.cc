@@ -6,7 +6,7 @@
 #include <arrow/type.h>
 
 #include "base/parse_integer.h"
-#include "query/cut.h"
+#include "scan/cut.h"
 #include "sql/duckdb_sqlstate.h"
 #include "sql/postgres/plain_cells.h"
 #include "sql/postgres/result_columns.h"
@@ -37,8 +37,8 @@ class Answer {
       return refuse({"08P01", fmt::format("bind message has {} parameter formats but {} parameters",
                                           value_formats, request_.values.size())});
     if (request_.cut) {
-      cut_ = std::make_shared<query::Cut>(*request_.cut, request_.cut_ms,
-                                          call_.source.runtime.clock().wall_ms());
+      cut_ =
+          std::make_shared<scan::Cut>(*request_.cut, request_.cut_ms, call_.source.runtime.clock().wall_ms());
       call_.engine.join_cut(cut_);
     }
     const auto bind = [this](const std::string& query) { return call_.engine.bind_query(query); };
@@ -62,7 +62,7 @@ class Answer {
   // The listener must know the cut before the client sees a row that depends on it.
   Status send_cut() {
     if (cut_ == nullptr) return {};
-    const query::Cut::Facts additions = cut_->take_additions();
+    const scan::Cut::Facts additions = cut_->take_additions();
     return additions.empty() ? Status() : call_.out.write_head(pgwire::encode_cut_facts(additions));
   }
 
@@ -182,7 +182,7 @@ class Answer {
   WorkerCall& call_;
   const pgwire::WorkerRequest request_;
   const pgwire::ValueStyle style_;
-  std::shared_ptr<query::Cut> cut_;  // It is null unless the transaction is REPEATABLE READ.
+  std::shared_ptr<scan::Cut> cut_;  // It is null unless the transaction is REPEATABLE READ.
 };
 
 }  // namespace

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "model/stored_view.h"
-#include "query/source.h"
+#include "scan/source.h"
 
 namespace strom::sql {
 
@@ -19,7 +19,7 @@ class SessionViews {
     bool is_own = false;  // It is false if the session only found the same definition stored.
   };
 
-  explicit SessionViews(const query::Source& source) : source_(source) {}
+  explicit SessionViews(const scan::Source& source) : source_(source) {}
 
   bool empty() const { return entries_.empty(); }
   void add(Entry entry);
@@ -40,7 +40,7 @@ class SessionViews {
   Status withdraw_all(const std::string& database);
 
  private:
-  const query::Source& source_;
+  const scan::Source& source_;
   std::vector<Entry> entries_;
 };
 

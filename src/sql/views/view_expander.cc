@@ -80,13 +80,13 @@ std::optional<model::TablePath> parse_protected_name(const SqlName& name) {
 }
 
 struct ViewExpander::Checker {
-  Checker(const query::Source& original, ViewExpander& views)
+  Checker(const scan::Source& original, ViewExpander& views)
       : source(original), catalog(*source, "", &views) {
     follow(original);
   }
 
   // A query worker may replace its connection between two requests.
-  void follow(const query::Source& original) {
+  void follow(const scan::Source& original) {
     source.emplace(original).warn = nullptr;  // The session itself warns when it binds the tables.
   }
 
@@ -170,13 +170,13 @@ struct ViewExpander::Checker {
     return table.name.parts.size() == 2 && equal_ignoring_case(table.name.parts[0], "recurring");
   }
 
-  std::optional<query::Source> source;  // It always has a value.
+  std::optional<scan::Source> source;  // It always has a value.
   SqlCatalog catalog;
   TableAccess access{catalog};
   std::unique_ptr<DuckdbSession> session;
 };
 
-ViewExpander::ViewExpander(const query::Source& source) : source_(source) {}
+ViewExpander::ViewExpander(const scan::Source& source) : source_(source) {}
 ViewExpander::~ViewExpander() = default;
 
 void ViewExpander::begin_statement() {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "model/stored_view.h"
-#include "query/source.h"
+#include "scan/source.h"
 #include "sql/sql_tokens.h"
 
 namespace strom::sql {
@@ -33,7 +33,7 @@ struct SessionMacros {
 
 class ViewExpander {
  public:
-  explicit ViewExpander(const query::Source& source);
+  explicit ViewExpander(const scan::Source& source);
   ~ViewExpander();
 
   void begin_statement();
@@ -65,7 +65,7 @@ class ViewExpander {
   Status expand_sources(const std::string& query, const std::string& database, Expansion& expansion);
   Result<std::string> avoid_macros(const Expansion& expansion);
 
-  const query::Source& source_;
+  const scan::Source& source_;
   std::unique_ptr<Checker> checker_;  // The first view starts it.
   SessionMacros macros_;
   std::map<model::TablePath, Expansion> expansions_;  // of the running statement

@@ -182,7 +182,7 @@ class ViewHook final : public StatementHook {
   }
 
   Status store(const NamedView& view, bool replace) {
-    const query::Source& source = catalog_.source();
+    const scan::Source& source = catalog_.source();
     STROM_TRY((WriteControl{source, &catalog_.cancelled()}).check_running());
     const auto send = [&](bool replacing) {
       return source.ask([&](client::Admin&, async::Deadline until) {
@@ -230,7 +230,7 @@ class ViewHook final : public StatementHook {
                         "this session is read-only and does not drop view {}; use strom sql --write", path);
     }
     STROM_TRY(check_no_transaction());
-    const query::Source& source = catalog_.source();
+    const scan::Source& source = catalog_.source();
     STROM_TRY(source.ask([&](client::Admin&, async::Deadline until) {
       return client::drop_view(source.connection, path, until);
     }));

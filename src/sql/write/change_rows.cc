@@ -208,7 +208,7 @@ class ChangeRun {
 
 }  // namespace
 
-Result<bool> lake_may_have_more(const query::Source& source, const model::TableInfo& table) {
+Result<bool> lake_may_have_more(const scan::Source& source, const model::TableInfo& table) {
   if (!source.use_lake || !table.options.lake_enabled) return false;
   const auto node = source.ask([&](client::Admin&, async::Deadline until) {
     return client::read_lake_node(source.connection, table, until);

@@ -21,7 +21,7 @@ struct ChangeOptions {
 };
 
 // Whether the lake may have current rows that the servers lack.
-Result<bool> lake_may_have_more(const query::Source& source, const model::TableInfo& table);
+Result<bool> lake_may_have_more(const scan::Source& source, const model::TableInfo& table);
 
 // An error of the Result means that no row was sent.
 Result<WriteOutcome> change_rows(StatementContext& context, const ClusterStatement& statement,

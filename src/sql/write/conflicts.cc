@@ -1,6 +1,6 @@
 #include "sql/write/conflicts.h"
 
-#include "query/key_lookup.h"
+#include "scan/key_lookup.h"
 #include "sql/query_errors.h"
 #include "sql/write/change_inputs.h"
 #include "sql/write/statement_rows.h"
@@ -63,7 +63,7 @@ Status Conflicts::look_up(TableRows keys, Group& group) {
   }
   if (options_.may_be_misrouted) STROM_TRY(current_.check_not_misrouted(std::move(missing)));
   if (rows.empty()) return {};
-  auto batch = query::batch_of_rows(columns_, rows);
+  auto batch = scan::batch_of_rows(columns_, rows);
   if (!batch.ok()) return query_failure(batch.error());
   group.bytes += columnar::memory_of(**batch);
   group.retried.batches.push_back(*std::move(batch));

@@ -15,18 +15,18 @@ constexpr Millis kReplacementProtection = std::chrono::hours(24);
 
 // Runs `function(connection, arguments..., deadline)`. A request that was sent is not cancelled.
 template <class F, class... Arguments>
-auto ask_connection(const query::Source& source, F function, const Arguments&... arguments) {
+auto ask_connection(const scan::Source& source, F function, const Arguments&... arguments) {
   return source.ask([&](client::Admin&, async::Deadline until) {
     return function(source.connection, arguments..., until);
   });
 }
 
-void print_notices(const query::Source& source, const std::vector<std::string>& notices) {
+void print_notices(const scan::Source& source, const std::vector<std::string>& notices) {
   if (!source.warn) return;
   for (const std::string& notice : notices) source.warn(notice);
 }
 
-Status run_drop(const query::Source& source, const ClusterStatement& statement, const DropStatement& drop) {
+Status run_drop(const scan::Source& source, const ClusterStatement& statement, const DropStatement& drop) {
   const bool of_table = statement.head.verb == StatementHead::Verb::kDropTable;
   if (of_table && !statement.table) return {};
   const client::DropOptions options{
@@ -41,7 +41,7 @@ Status run_drop(const query::Source& source, const ClusterStatement& statement, 
 }
 
 // As for other tables, case matters only if several names match.
-Result<model::TablePath> dropped_spelling(const query::Source& source, const model::TablePath& path) {
+Result<model::TablePath> dropped_spelling(const scan::Source& source, const model::TablePath& path) {
   const auto tables = ask_connection(source, client::list_dropped_tables, std::optional<std::string>());
   if (!tables.ok()) return write_failure(tables.error());
   std::vector<std::string> names;
@@ -55,7 +55,7 @@ Result<model::TablePath> dropped_spelling(const query::Source& source, const mod
   return path;
 }
 
-Status run_undrop(const query::Source& source, const model::TablePath& written,
+Status run_undrop(const scan::Source& source, const model::TablePath& written,
                   const UndropStatement& undrop) {
   const model::TablePath path = STROM_TRY(dropped_spelling(source, written));
   const auto undropped = ask_connection(source, client::undrop_table, path,

@@ -29,14 +29,14 @@ class TableReplacement {
   Error roll_back(const Error& failure) const;
 
  private:
-  TableReplacement(const query::Source& source, const model::TableInfo& old)
+  TableReplacement(const scan::Source& source, const model::TableInfo& old)
       : source_(&source), path_(old.path), old_id_(old.table_id) {}
 
   Status drop_old(IfNotKept if_not_kept, bool has_lake);
   Status create_new(const model::TableDescriptor& descriptor);
   Status restore_old() const;
 
-  const query::Source* source_;
+  const scan::Source* source_;
   model::TablePath path_;
   model::TableId old_id_;
   std::optional<model::TableId> new_id_;

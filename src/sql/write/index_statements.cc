@@ -8,7 +8,7 @@
 #include "base/display_text.h"
 #include "client/index_status.h"
 #include "model/table_index.h"
-#include "query/pruning.h"
+#include "scan/pruning.h"
 #include "sql/write/row_statements.h"
 #include "sql/write/write_control.h"
 #include "sql/write/write_plan.h"
@@ -23,7 +23,7 @@ constexpr async::RetryPolicy kIndexBuildPolls{.first = Millis(10), .longest = Mi
 constexpr Millis kSandboxIndexWait{10'000};
 
 void warn_of_index(StatementContext& context, const std::string& text) {
-  if (const query::Source& source = context.catalog().source(); source.warn) source.warn(text);
+  if (const scan::Source& source = context.catalog().source(); source.warn) source.warn(text);
 }
 
 // Returns the key of its property. An exact match of the name takes precedence.
@@ -74,7 +74,7 @@ Result<std::vector<model::TableInfo>> tables_with_index(SqlCatalog& catalog, con
   return tables;
 }
 
-Status set_index_property(const query::Source& source, const model::TableInfo& table,
+Status set_index_property(const scan::Source& source, const model::TableInfo& table,
                           const client::PropertyChange& change) {
   const Status status = source.ask(&client::Admin::alter_table, table.path, std::vector{change});
   return status.ok() ? status : write_failure(status.error());
@@ -92,7 +92,7 @@ async::Task<Status> await_index_build(client::Connection* connection, const mode
 }
 
 void wait_for_index(StatementContext& context, const model::TableInfo& table, const std::string& name) {
-  const query::Source& source = context.catalog().source();
+  const scan::Source& source = context.catalog().source();
   const Status built = WriteControl{source, &context.catalog().cancelled()}.run([&](async::Deadline until) {
     if (context.options().sandbox) until = until.earlier(source.connection.loop().now() + kSandboxIndexWait);
     return await_index_build(&source.connection, &table, until);
@@ -130,7 +130,7 @@ Status create_index(StatementContext& context, const ClusterStatement& statement
   if (const Status valid = model::check_indexes(table.properties, table.schema); !valid.ok())
     return Error{kQueryInvalid, valid.error().message};
   STROM_TRY(set_index_property(context.catalog().source(), table, change));
-  if (const model::DataType& type = table.schema.find(columns.front())->type; !query::has_exact_keys(type)) {
+  if (const model::DataType& type = table.schema.find(columns.front())->type; !scan::has_exact_keys(type)) {
     warn_of_index(
         context,
         fmt::format("most queries cannot use index {}, whose first column is {}{}", name, type,

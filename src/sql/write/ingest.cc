@@ -15,7 +15,7 @@ namespace strom::sql {
 
 namespace {
 
-Result<WritePlan> ingest_plan(const query::Source& source, const model::TablePath& path,
+Result<WritePlan> ingest_plan(const scan::Source& source, const model::TablePath& path,
                               const arrow::Schema& schema) {
   auto table = source.ask(&client::Admin::table, path);
   if (table.code() == ErrorCode::kTableNotExist || table.code() == ErrorCode::kDatabaseNotExist)
@@ -84,8 +84,8 @@ Result<std::vector<model::Column>> columns_for(const arrow::Schema& schema) {
   return columns;
 }
 
-Status create_table_for(const query::Source& source, const model::TablePath& path,
-                        const arrow::Schema& schema, const IngestTable& table) {
+Status create_table_for(const scan::Source& source, const model::TablePath& path, const arrow::Schema& schema,
+                        const IngestTable& table) {
   const model::TableDescriptor descriptor = STROM_TRY(ingest_descriptor(schema, table));
   const auto created = source.ask(&client::Admin::create_table_with_defaults, path, descriptor,
                                   table.if_not_exists ? client::IfExists::kIgnore : client::IfExists::kFail);
@@ -94,7 +94,7 @@ Status create_table_for(const query::Source& source, const model::TablePath& pat
   return write_failure(created.error());
 }
 
-Result<TableReplacement> replace_table_for(const query::Source& source, const model::TablePath& path,
+Result<TableReplacement> replace_table_for(const scan::Source& source, const model::TablePath& path,
                                            const arrow::Schema& schema, const IngestTable& table) {
   const model::TableDescriptor descriptor = STROM_TRY(ingest_descriptor(schema, table));
   const WriteControl control{source, table.cancelled};
@@ -105,7 +105,7 @@ Result<TableReplacement> replace_table_for(const query::Source& source, const mo
   return TableReplacement::begin(control, *old, descriptor, TableReplacement::IfNotKept::kDelete);
 }
 
-WriteOutcome write_batches(const query::Source& source, const model::TablePath& path,
+WriteOutcome write_batches(const scan::Source& source, const model::TablePath& path,
                            const arrow::Schema& schema, columnar::BatchStream batches,
                            const std::atomic<bool>* cancelled, std::atomic<int64_t>* acknowledged) {
   const Result<WritePlan> plan = ingest_plan(source, path, schema);

@@ -11,7 +11,7 @@
 #include "model/properties.h"
 #include "model/schema.h"
 #include "model/table_path.h"
-#include "query/source.h"
+#include "scan/source.h"
 #include "sql/write/drop_statements.h"
 
 namespace strom::sql {
@@ -29,10 +29,10 @@ Result<std::vector<model::Column>> columns_for(const arrow::Schema& schema);
 
 // Creates a table with columns_for(schema). Fails with
 // ErrorCode::kTableAlreadyExist if the table exists and `if_not_exists` is not set.
-Status create_table_for(const query::Source& source, const model::TablePath& path,
-                        const arrow::Schema& schema, const IngestTable& table = {});
+Status create_table_for(const scan::Source& source, const model::TablePath& path, const arrow::Schema& schema,
+                        const IngestTable& table = {});
 // Replaces the table that create_table_for() has found. The caller commits the result or rolls it back.
-Result<TableReplacement> replace_table_for(const query::Source& source, const model::TablePath& path,
+Result<TableReplacement> replace_table_for(const scan::Source& source, const model::TablePath& path,
                                            const arrow::Schema& schema, const IngestTable& table);
 
 struct WriteOutcome {
@@ -45,7 +45,7 @@ struct WriteOutcome {
 // an error, and the batches before it stay written. Fails with ErrorCode::kTableNotExist if there is no such
 // table. `cancelled`, if given, may be set from any thread. Rows are added to `acknowledged` as the servers
 // acknowledge them.
-WriteOutcome write_batches(const query::Source& source, const model::TablePath& path,
+WriteOutcome write_batches(const scan::Source& source, const model::TablePath& path,
                            const arrow::Schema& schema, columnar::BatchStream batches,
                            const std::atomic<bool>* cancelled = nullptr,
                            std::atomic<int64_t>* acknowledged = nullptr);

@@ -35,7 +35,7 @@ async::Task<Status> await_lake_refill(client::Connection& connection, model::Tab
 }  // namespace
 
 void tier_new_rows(const WriteControl& control, const model::TablePath& path) {
-  const query::Source& source = control.source;
+  const scan::Source& source = control.source;
   const Status tiered =
       control.run([&](async::Deadline until) { return await_lake_refill(source.connection, path, until); });
   // A user without READ can request the round, but cannot follow it.

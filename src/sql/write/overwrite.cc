@@ -163,7 +163,7 @@ class Overwrite {
   StatementContext& context_;
   const ClusterStatement& statement_;
   const model::TableInfo& table_;
-  const query::Source& source_;
+  const scan::Source& source_;
   model::PartitionSpec spec_;
   std::optional<client::LakeRemoval> removal_;
   bool began_removal_ = false;

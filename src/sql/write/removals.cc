@@ -4,7 +4,7 @@
 
 #include "base/parse_integer.h"
 #include "client/truncation.h"
-#include "query/union_scan.h"
+#include "scan/union_scan.h"
 #include "sql/write/change_rows.h"
 #include "sql/write/exact_predicate.h"
 #include "sql/write/row_statements.h"
@@ -23,7 +23,7 @@ async::Task<Status> store_result(async::Task<Result<T>> task, T* result) {
   co_return Status();
 }
 
-void warn_of_removal(const query::Source& source, const std::string& text) {
+void warn_of_removal(const scan::Source& source, const std::string& text) {
   if (source.warn) source.warn(text);
 }
 
@@ -60,7 +60,7 @@ std::string_view removal_remedy(const ClusterStatement& statement) {
 
 Result<int64_t> truncate_log_table(StatementContext& context, const ClusterStatement& statement) {
   const TableInfo& table = *statement.table;
-  const query::Source& source = context.catalog().source();
+  const scan::Source& source = context.catalog().source();
   STROM_TRY(run_long_call(
       context, [&](Deadline until) { return client::check_truncation(source.connection, table, until); }));
   // Compaction and transactions leave offsets without a row. The user may lack the right to count.
@@ -92,7 +92,7 @@ Status check_log_deletion(const ClusterStatement& statement) {
 
 Result<int64_t> delete_log_rows(StatementContext& context, const ClusterStatement& statement) {
   const TableInfo& table = *statement.table;
-  const query::Source& source = context.catalog().source();
+  const scan::Source& source = context.catalog().source();
   STROM_TRY(check_log_deletion(statement));
   STROM_TRY(check_lake_is_used(source, table));
   if (statement.head.verb == StatementHead::Verb::kTruncate) return truncate_log_table(context, statement);
@@ -113,7 +113,7 @@ Result<int64_t> delete_log_rows(StatementContext& context, const ClusterStatemen
 // A statement that cannot remove rows from the lake fails only if it selects a row that needs that.
 Result<int64_t> delete_keyed_rows(StatementContext& context, const ClusterStatement& statement) {
   const TableInfo& table = *statement.table;
-  const query::Source& source = context.catalog().source();
+  const scan::Source& source = context.catalog().source();
   const bool purge = std::get<ChangeStatement>(statement.body).purge;
   if (purge) STROM_TRY(check_lake_is_used(source, table));
   if (purge) warn_of_disabled_lake(source, table);
@@ -140,7 +140,7 @@ Result<int64_t> delete_keyed_rows(StatementContext& context, const ClusterStatem
 
 // It runs even if no row was deleted, since an earlier statement or another client may have deleted it.
 Status purge_server_copies(StatementContext& context, const TableInfo& table) {
-  const query::Source& source = context.catalog().source();
+  const scan::Source& source = context.catalog().source();
   if (table.has_primary_key()) {
     const Status purged = source.ask([&](client::Admin&, Deadline until) {
       return client::purge_deleted_rows(source.connection, table.path, until);
@@ -167,7 +167,7 @@ Status purge_server_copies(StatementContext& context, const TableInfo& table) {
 
 Result<int64_t> count_partition_rows(StatementContext& context, const TableInfo& table,
                                      const model::PartitionSpec& spec) {
-  const auto scan = STROM_TRY(query::UnionScan::open(
+  const auto scan = STROM_TRY(scan::UnionScan::open(
       context.catalog().source(), {.table = table, .partitions = spec, .with_expired_rows = true},
       &context.catalog().cancelled()));
   int64_t rows = 0;
@@ -180,7 +180,7 @@ Result<int64_t> count_partition_rows(StatementContext& context, const TableInfo&
 
 // The user may lack the right or the credentials to count the rows.
 void warn_of_kept_rows(StatementContext& context, const TableInfo& table, const model::PartitionSpec& spec) {
-  const query::Source& source = context.catalog().source();
+  const scan::Source& source = context.catalog().source();
   const Result<int64_t> rows = source.use_lake ? count_partition_rows(context, table, spec) : int64_t{-1};
   if (rows.ok() && *rows == 0) return;
   const std::string kept =
@@ -189,7 +189,7 @@ void warn_of_kept_rows(StatementContext& context, const TableInfo& table, const 
                   fmt::format("the lake keeps {} of partition {} of {} as last tiered{}; to remove them, add "
                               "PURGE to the statement",
                               kept, spec.to_string(), table.path,
-                              query::hides_expired_rows(table) ? "" : ", and queries still return them"));
+                              scan::hides_expired_rows(table) ? "" : ", and queries still return them"));
 }
 
 }  // namespace
@@ -225,7 +225,7 @@ bool drops_partition(const ClusterStatement& statement) {
 
 Status drop_partition(StatementContext& context, const ClusterStatement& statement) {
   const TableInfo& table = *statement.table;
-  const query::Source& source = context.catalog().source();
+  const scan::Source& source = context.catalog().source();
   const auto& alter = std::get<AlterTableStatement>(statement.body);
   const model::PartitionSpec spec = STROM_TRY(spelled_partition(table, *alter.drop_partition));
   if (!alter.purge || !table.options.lake_enabled) {
@@ -255,13 +255,13 @@ Result<model::PartitionSpec> spelled_partition(const TableInfo& table, model::Pa
   return spec;
 }
 
-Status check_lake_is_used(const query::Source& source, const TableInfo& table) {
+Status check_lake_is_used(const scan::Source& source, const TableInfo& table) {
   if (source.use_lake || !table.options.lake_enabled) return {};
   return make_error(kQueryInvalid, "the statement removes rows from the lake of {}; run it without --no-lake",
                     table.path);
 }
 
-void warn_of_disabled_lake(const query::Source& source, const TableInfo& table) {
+void warn_of_disabled_lake(const scan::Source& source, const TableInfo& table) {
   if (table.options.lake_enabled) return;
   const auto warning = source.ask([&](client::Admin&, Deadline until) {
     return client::kept_rows_warning(source.connection, table, "", until);

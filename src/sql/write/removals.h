@@ -22,9 +22,9 @@ Status drop_partition(StatementContext& context, const ClusterStatement& stateme
 // Returns the partition's keys as the table spells them.
 Result<model::PartitionSpec> spelled_partition(const model::TableInfo& table, model::PartitionSpec spec);
 // Fails if the table has a lake, which the session is to leave alone.
-Status check_lake_is_used(const query::Source& source, const model::TableInfo& table);
+Status check_lake_is_used(const scan::Source& source, const model::TableInfo& table);
 // Warns if the table's lake is disabled and has rows, which no statement removes.
-void warn_of_disabled_lake(const query::Source& source, const model::TableInfo& table);
+void warn_of_disabled_lake(const scan::Source& source, const model::TableInfo& table);
 
 // WriteControl::run() with a deadline that allows for a tiering round.
 Status run_long_call(StatementContext& context, const WriteControl::Call& call);

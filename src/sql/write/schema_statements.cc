@@ -19,21 +19,20 @@ using client::IfMissing;
 
 namespace {
 
-void print_warning(const query::Source& source, const std::string& text) {
+void print_warning(const scan::Source& source, const std::string& text) {
   if (source.warn) source.warn(text);
 }
 
 // A request that was sent is not cancelled, so that its outcome is known.
 template <class... Request>
-Status request_change(const query::Source& source, const Request&... request) {
+Status request_change(const scan::Source& source, const Request&... request) {
   const Status status = source.ask(request...);
   return status.ok() ? status : write_failure(status.error());
 }
 
 class TableAlteration {
  public:
-  TableAlteration(const query::Source& source, const model::TableInfo& table,
-                  const AlterTableStatement& alter)
+  TableAlteration(const scan::Source& source, const model::TableInfo& table, const AlterTableStatement& alter)
       : source_(source), table_(table), alter_(alter) {}
 
   Status run() const {
@@ -141,7 +140,7 @@ class TableAlteration {
     return {};
   }
 
-  const query::Source& source_;
+  const scan::Source& source_;
   const model::TableInfo& table_;
   const AlterTableStatement& alter_;
 };
@@ -162,7 +161,7 @@ Result<bool> is_to_be_created(const ClusterStatement& statement) {
 Result<bool> create_described_table(SqlCatalog& catalog, const ClusterStatement& statement,
                                     const model::TableDescriptor& descriptor,
                                     const std::function<Status()>& fill) {
-  const query::Source& source = catalog.source();
+  const scan::Source& source = catalog.source();
   const WriteControl control{source, &catalog.cancelled()};
   STROM_TRY(control.check_running());
   // The coordinator reports an existing table only after it has checked the user's right and the definition.
@@ -193,7 +192,7 @@ Result<bool> create_described_table(SqlCatalog& catalog, const ClusterStatement&
 }
 
 Status change_schema(SqlCatalog& catalog, const ClusterStatement& statement) {
-  const query::Source& source = catalog.source();
+  const scan::Source& source = catalog.source();
   const model::TablePath& path = statement.path;
   STROM_TRY((WriteControl{source, &catalog.cancelled()}).check_running());
   if (const auto* create = std::get_if<CreateTableStatement>(&statement.body)) {

@@ -343,7 +343,7 @@ class WriteHook final : public StatementHook {
   }
 
   void warn(const std::string& text) {
-    const query::Source& source = context_.catalog().source();
+    const scan::Source& source = context_.catalog().source();
     if (source.warn && !context_.options().sandbox) source.warn(text);
   }
 

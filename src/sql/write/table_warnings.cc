@@ -10,13 +10,13 @@ namespace strom::sql {
 
 namespace {
 
-void pass_warning(const query::Source& source, const std::optional<std::string>& warning) {
+void pass_warning(const scan::Source& source, const std::optional<std::string>& warning) {
   if (warning && source.warn) source.warn(*warning);
 }
 
 // SQL also warns of a plain label, since a WITH clause is meant for options. A statement that `enables_lake`
 // exposes the whole table to the faults of connectors, and any other only the options that it sets.
-void warn_of_options(const query::Source& source, const model::TableInfo& table,
+void warn_of_options(const scan::Source& source, const model::TableInfo& table,
                      const model::Properties& options, bool enables_lake) {
   const model::TableDescriptor stored = table.descriptor();
   for (const auto& [key, value] : options) {
@@ -30,7 +30,7 @@ void warn_of_options(const query::Source& source, const model::TableInfo& table,
 
 }  // namespace
 
-void warn_of_new_table(const query::Source& source, const model::TablePath& path,
+void warn_of_new_table(const scan::Source& source, const model::TablePath& path,
                        const model::TableDescriptor& requested) {
   if (requested.properties.empty() && requested.custom_properties.empty()) return;
   const auto table = source.ask(&client::Admin::table, path);  // The server has chosen the lake format.
@@ -40,12 +40,12 @@ void warn_of_new_table(const query::Source& source, const model::TablePath& path
   warn_of_options(source, *table, options, table->options.lake_enabled);
 }
 
-void warn_of_filled_table(const query::Source& source, const model::TableInfo& table, int64_t written) {
+void warn_of_filled_table(const scan::Source& source, const model::TableInfo& table, int64_t written) {
   pass_warning(source, source.ask(admin::duplicate_key_warning, table, written));
   pass_warning(source, admin::expiry_notice(table));
 }
 
-void warn_of_set_options(const query::Source& source, const model::TablePath& path,
+void warn_of_set_options(const scan::Source& source, const model::TablePath& path,
                          const model::Properties& options) {
   if (options.empty()) return;
   const auto table = source.ask(&client::Admin::table, path);
@@ -54,7 +54,7 @@ void warn_of_set_options(const query::Source& source, const model::TablePath& pa
                   table->options.lake_enabled && options.contains(model::kLakeEnabledKey));
 }
 
-void warn_of_added_columns(const query::Source& source, const model::TableInfo& table,
+void warn_of_added_columns(const scan::Source& source, const model::TableInfo& table,
                            const model::ColumnChanges& changes) {
   for (const model::AddColumn& added : changes.add)
     pass_warning(source, model::lake_precision_warning(table.options, added.column.name, added.column.type));

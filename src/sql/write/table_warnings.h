@@ -3,17 +3,17 @@
 #pragma once
 
 #include "model/column_changes.h"
-#include "query/source.h"
+#include "scan/source.h"
 
 namespace strom::sql {
 
-void warn_of_new_table(const query::Source& source, const model::TablePath& path,
+void warn_of_new_table(const scan::Source& source, const model::TablePath& path,
                        const model::TableDescriptor& requested);
 // Says when the `written` rows of a new table expire, and whether they repeated keys.
-void warn_of_filled_table(const query::Source& source, const model::TableInfo& table, int64_t written);
-void warn_of_set_options(const query::Source& source, const model::TablePath& path,
+void warn_of_filled_table(const scan::Source& source, const model::TableInfo& table, int64_t written);
+void warn_of_set_options(const scan::Source& source, const model::TablePath& path,
                          const model::Properties& options);
-void warn_of_added_columns(const query::Source& source, const model::TableInfo& table,
+void warn_of_added_columns(const scan::Source& source, const model::TableInfo& table,
                            const model::ColumnChanges& changes);
 
 }  // namespace strom::sql

@@ -5,14 +5,14 @@
 #include <atomic>
 #include <functional>
 
-#include "query/source.h"
+#include "scan/source.h"
 
 namespace strom::sql {
 
 struct WriteControl {
   using Call = std::function<async::Task<Status>(async::Deadline)>;
 
-  const query::Source& source;
+  const scan::Source& source;
   const std::atomic<bool>* cancelled = nullptr;
   std::atomic<int64_t>* acknowledged = nullptr;  // Rows are added as the servers acknowledge them.
 

@@ -15,7 +15,7 @@ Result<std::optional<model::TableInfo>> find_target_table(SqlCatalog& catalog, c
   if (!table.ok()) return table.code() == kQueryInvalid ? table.error() : query_failure(table.error());
   if (!table->has_value() || (*table)->path == path) return table;
   const model::TablePath found = (*table)->path;
-  const query::Source& source = catalog.source();
+  const scan::Source& source = catalog.source();
   const auto exact = source.ask(&client::Admin::table, path);
   if (exact.code() == ErrorCode::kAuthorization) {
     return make_error(kQueryDenied, "{}; to change {}, write its name in that case", exact.error().message,

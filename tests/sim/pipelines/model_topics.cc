@@ -5,7 +5,7 @@
 namespace strom::sim {
 
 using async::Task;
-using namespace ingest::mirror;
+using namespace ingest::topic_mirror;
 using namespace ingest::topic;
 
 namespace {

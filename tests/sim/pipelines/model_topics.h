@@ -3,8 +3,8 @@
 #pragma once
 
 #include "async/sim.h"
-#include "ingest/mirror/topics.h"
 #include "ingest/topic/topic_source.h"
+#include "ingest/topic_mirror/topics.h"
 
 namespace strom::sim {
 
@@ -23,7 +23,7 @@ struct ModelTopics {
   void produce(const std::string& topic, size_t partition, std::string_view key,
                std::optional<std::string> value);
   std::unique_ptr<ingest::topic::TopicSource> open_source(ingest::Worker& worker);
-  ingest::mirror::SourceClients mirror_clients();
+  ingest::topic_mirror::SourceClients mirror_clients();
 };
 
 }  // namespace strom::sim

@@ -27,8 +27,9 @@ class TopicScenario {
         world_(seed),
         source_{world_},
         pipes_(world_, {find_nothing, [this](ingest::Worker& worker) {
-                          return mirrors() ? ingest::mirror::run_topics(worker, source_.mirror_clients())
-                                           : ingest::topic::run_topics(worker, source_.open_source(worker));
+                          return mirrors()
+                                     ? ingest::topic_mirror::run_topics(worker, source_.mirror_clients())
+                                     : ingest::topic::run_topics(worker, source_.open_source(worker));
                         }}) {
     create_topic("a");
     create_topic("b");

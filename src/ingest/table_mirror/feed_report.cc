@@ -1,0 +1,83 @@
+// What a feed tells users and its promotion gate about its progress.
+#include <algorithm>
+
+#include "ingest/table_mirror/feed.h"
+#include "ingest/topic_mirror/targets.h"
+#include "text/abridged_list.h"
+
+namespace strom::ingest::table_mirror {
+
+namespace {
+
+constexpr std::chrono::seconds kUnreportedFailure{1};
+
+}  // namespace
+
+bool Feed::is_consistent() const {
+  const auto is_behind = [](const BucketState& bucket) {
+    return bucket.needs_copy || bucket.next < bucket.consistent;
+  };
+  return table_.state.listed && std::ranges::none_of(table_.state.partitions, [&](const auto& partition) {
+           return !std::ranges::binary_search(released_, partition.first) &&
+                  std::ranges::any_of(partition.second.buckets, is_behind);
+         });
+}
+
+void Feed::report_ends(Millis asked) {
+  topic_mirror::SourceEnds ends{.asked = asked,
+                                .copying = !is_consistent() || table_.has_pending_partitions()};
+  for (const auto& [name, partition] : table_.session->partitions) {
+    for (size_t i = 0; i < partition.buckets.size(); ++i) {
+      const Bucket& bucket = partition.buckets[i];
+      ends.copying = ends.copying || !bucket.cursor.verified();
+      ends.shards.push_back({.shard = model::shard_name(static_cast<int32_t>(i), name),
+                             .end = partition.source.offsets[i].end.value,
+                             .mirrored = bucket.acknowledged});
+    }
+  }
+  table_.gate.take_ends(std::move(ends), topic_mirror::gate_time(worker_));
+}
+
+TargetStatus Feed::status() const {
+  using State = model::IngestTableState;
+  model::IngestTableReport report{
+      .source = table_.name, .table = table_.state.target, .state = State::kStreaming};
+  report.copied_rows =
+      table_.state.copied_rows + (table_.session && table_.session->copy ? table_.session->copy->count : 0);
+  report.changes = rows_.changes();
+  report.source_gone = gone_;
+  model::MirrorProgress progress{.gaps = table_.state.gaps, .released_partitions = released_};
+  table_.gate.describe(progress);
+  if (gone_ && !table_.gate.promoted() && progress.request != 0) progress.refused = true;
+  if (refusals_ > 1) {
+    report.state = State::kStopped;
+    report.error = failure_;
+  } else if (!table_.gate.promoted() && !gone_ && !is_consistent()) {
+    const bool replays = table_.session && table_.session->router && source_.can_scan() &&
+                         table_.state.listed && !table_.needs_copy();
+    report.state = table_.state.partitions.empty() ? State::kWaiting
+                   : replays                       ? State::kCatchingUp
+                                                   : State::kCopying;
+    report.estimated_rows = std::max(table_.state.estimated_rows, report.copied_rows);
+  }
+  if (!table_.gate.promoted() && !gone_) {
+    if (refusals_ < 2 && table_.now() - failing_since_ >= kUnreportedFailure) report.retrying = failure_;
+    progress.lag = worker_.lag_since(arrived_ms_);
+    progress.lag_records = lag_records_;
+  }
+  if (!released_.empty() && !table_.gate.promoted()) {
+    report.notes.push_back(fmt::format("the source has dropped partitions that the target keeps: {}",
+                                       text::abridged_list(released_)));
+  }
+  if (target_.lacks_lake() && !table_.gate.promoted()) {
+    report.notes.push_back(
+        fmt::format("the source has a lake; `strom table alter {} --set {}=true` gives the target one",
+                    table_.state.target, model::kLakeEnabledKey));
+  }
+  report.sync.number = synced_;
+  report.mirror.set(std::move(progress));
+  return {std::move(report), table_.gate.promoted() || gone_ ? std::nullopt : std::optional(arrived_ms_),
+          lag_records_};
+}
+
+}  // namespace strom::ingest::table_mirror

@@ -1,1 +1,0 @@
-strom_module(query PCH lake DEPS base async model format text fs rpc client lake columnar tier)

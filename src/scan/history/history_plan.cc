@@ -1,0 +1,64 @@
+#include "scan/history/history_plan.h"
+
+#include "scan/history/lake_alone.h"
+#include "scan/history/log_range.h"
+#include "scan/history/rows_as_of.h"
+
+namespace strom::scan {
+
+namespace {
+
+using PositionKind = client::Position::Kind;
+
+// The years 1 to 9999, which keeps arithmetic on times from overflowing.
+constexpr int64_t kFirstTravelMs = -62'135'596'800'000;
+constexpr int64_t kLastTravelMs = 253'402'300'799'999;
+
+bool reads_lake_alone(const ScanRequest& request) { return request.lake_only || request.lake_snapshot; }
+bool reads_records(const ScanRequest& request) {
+  return request.changelog || !request.table.has_primary_key();
+}
+
+// Only a table that was created before these names were reserved can have such a column.
+bool shadows_system_column(const model::TableInfo& table) {
+  return table.schema.find(columnar::kTimestampColumn) != nullptr ||
+         table.schema.find(columnar::kOffsetColumn) != nullptr ||
+         table.schema.find(columnar::kChangeColumn) != nullptr;
+}
+
+// Returns an empty string for a valid request.
+std::string_view history_conflict(const ScanRequest& request, const Source& source) {
+  if (request.resumable) return "a scan of the past cannot follow the log";
+  if (reads_lake_alone(request)) {
+    if (request.as_of_ms) return "the lake alone can be read by snapshot ID, but not as of a time";
+    if (!source.use_lake) return "--no-lake excludes the lake's snapshots";
+    if (request.changelog && request.table.has_primary_key()) return "a lake snapshot has no changelog";
+    if (request.from.kind != PositionKind::kEarliest) return "a lake snapshot has no start position";
+    return {};
+  }
+  if (request.from.kind != PositionKind::kEarliest && request.from.kind != PositionKind::kTime)
+    return "a scan up to a time can start only at a time, not at an offset";
+  if (shadows_system_column(request.table)) return "it has a column with the name of a stream column";
+  const int64_t time_ms = request.as_of_ms.value_or(0);
+  if (time_ms < kFirstTravelMs || time_ms > kLastTravelMs) return "expected a time in the years 1 to 9999";
+  return {};
+}
+
+}  // namespace
+
+bool reads_history(const ScanRequest& request) {
+  if (request.as_of_ms || reads_lake_alone(request)) return true;
+  // The range only prunes, so the other planner is correct too.
+  return request.timestamps != TimeRange() && reads_records(request) && !request.resumable &&
+         request.from.kind == PositionKind::kEarliest && !shadows_system_column(request.table);
+}
+
+Result<std::shared_ptr<ScanPlan>> plan_history(const ScanParts& parts) {
+  const ScanRequest& request = parts.request();
+  if (const std::string_view conflict = history_conflict(request, parts.source()); !conflict.empty())
+    return make_error(ErrorCode::kInvalidConfig, "cannot read {}: {}", request.table.path, conflict);
+  if (reads_lake_alone(request)) return plan_lake_alone(parts);
+  return reads_records(request) ? plan_log_range(parts) : plan_rows_as_of(parts);
+}
+
+}  // namespace strom::scan

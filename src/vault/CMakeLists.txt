@@ -1,1 +1,0 @@
-strom_module(vault LEVEL COLD DEPS base json async model fs s3)
