@@ -22,9 +22,12 @@ foreach(module IN LISTS client_modules ITEMS rpc_proto json) # No installed head
   set_target_properties(strom_${module} PROPERTIES EXPORT_NAME ${module})
   install(TARGETS strom_${module} EXPORT strom COMPONENT client)
 endforeach()
-foreach(module IN LISTS client_modules)
-  install(DIRECTORY src/${module} DESTINATION include/strom COMPONENT client
-          FILES_MATCHING PATTERN "*.h" PATTERN "*.inc" REGEX "(_testing|/sim(_[a-z]+)?)\\.h$" EXCLUDE)
+# A header in this list is released API, and keeps its path. Other headers are private.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS cmake/client_headers.txt)
+file(STRINGS cmake/client_headers.txt client_headers)
+foreach(header IN LISTS client_headers)
+  cmake_path(GET header PARENT_PATH directory)
+  install(FILES src/${header} DESTINATION include/strom/${directory} COMPONENT client)
 endforeach()
 install(DIRECTORY ${PROJECT_BINARY_DIR}/src/rpc/proto DESTINATION include/strom/rpc COMPONENT client
         FILES_MATCHING PATTERN "*.pb.h")
