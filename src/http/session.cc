@@ -1,7 +1,5 @@
 #include "http/session.h"
 
-#include <algorithm>
-
 #include "auth/access_control.h"
 #include "auth/session.h"
 #include "http/user_connections.h"

@@ -166,7 +166,8 @@ std::vector<model::IngestTableReport> Supervisor::collect() {
   report.lag_records = 0;
   for (const auto& [source, target] : targets_) {
     TargetStatus status = target->status();
-    const model::IngestTableReport& row = rows.emplace_back(std::move(status.report));
+    model::IngestTableReport& row = rows.emplace_back(std::move(status.report));
+    if (row.state == model::IngestTableState::kStopped) row.sync = {std::min(sync(), status.tried_sync)};
     if (row.state == model::IngestTableState::kStopped || !status.arrived_ms) continue;
     if (error.empty() && !row.retrying.empty()) error = fmt::format("{} {}: {}", noun_, source, row.retrying);
     arrived_ms = std::min(arrived_ms, *status.arrived_ms);
@@ -176,7 +177,7 @@ std::vector<model::IngestTableReport> Supervisor::collect() {
       report.lag_records.reset();
     }
   }
-  rows.insert(rows.end(), refusals_.begin(), refusals_.end());
+  for (const model::IngestTableReport& refused : refusals_) rows.emplace_back(refused).sync.number = sync();
   // A typed topic knows its lag only once it has reached its source.
   if (has_listed_ || worker_.pipeline().mirrors()) worker_.set_arrived(arrived_ms);
   if (error.empty()) {
@@ -215,8 +216,7 @@ void Supervisor::describe_sync(const model::SyncResult& all, model::MirrorReport
   mirror.sync_error = all.error;
   for (const model::IngestTableReport& row : worker_.report().tables) {
     if (mirror.sync_error.empty()) mirror.sync_error = row.sync.error;
-    if (awaited.empty() && row.state != model::IngestTableState::kStopped &&
-        row.sync.number < worker_.requested_sync())
+    if (awaited.empty() && row.sync.number < worker_.requested_sync())
       awaited = noun_ == "topic" ? "the records of topic " + row.source : "table " + row.table;
   }
   if (!mirror.sync_error.empty()) mirror.failed_sync = all.number;

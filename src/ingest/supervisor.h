@@ -13,6 +13,8 @@ struct TargetStatus {
   // The target has what its source had at this time. It is absent if the target no longer follows a source.
   std::optional<int64_t> arrived_ms = {};
   std::optional<int64_t> lag_records = {};
+  // A stopped target that tries again for each sync has been tried for this one.
+  int64_t tried_sync = INT64_MAX;
 };
 
 class Target {

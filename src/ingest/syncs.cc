@@ -4,6 +4,7 @@ namespace strom::ingest {
 
 namespace {
 
+// Progress that only some targets have made is stored this often.
 constexpr std::chrono::seconds kPartialInterval{1};
 
 bool is_stopped(const model::IngestTableReport& target) {
@@ -12,7 +13,7 @@ bool is_stopped(const model::IngestTableReport& target) {
 
 }  // namespace
 
-// Most syncs end within the interval, and then cost one checkpoint.
+// Most syncs end within kPartialInterval, and then cost one checkpoint.
 void Syncs::set_listed(int64_t sync) {
   STROM_CHECK(sync >= listed_, "syncs begin in their order");
   if (confirmed_.all == std::exchange(listed_, sync))
@@ -28,8 +29,7 @@ bool Syncs::needs_checkpoint(const std::vector<model::IngestTableReport>& target
   reached_ = {.all = listed_};
   for (const model::IngestTableReport& target : targets) {
     STROM_CHECK(target.sync.number <= listed_, "{} has reached a sync that has not begun", target.source);
-    if (is_stopped(target)) continue;
-    reached_.by_table[target.table] = target.sync;
+    if (!is_stopped(target)) reached_.by_table[target.table] = target.sync;
     reached_.all = std::min(reached_.all, target.sync.number);
   }
   const async::Instant now = worker_.loop().now();
@@ -49,10 +49,9 @@ int64_t Syncs::publish(std::vector<model::IngestTableReport> targets, int64_t li
   for (model::IngestTableReport& target : targets) {
     const auto found = confirmed_.by_table.find(target.table);
     // A target that has begun anew has lost its progress.
-    const bool holds = found != confirmed_.by_table.end() && !is_stopped(target) &&
-                       target.sync.number >= found->second.number;
-    target.sync = holds ? found->second : model::SyncResult();
-    if (!is_stopped(target)) all = std::min(all, target.sync.number);
+    const bool holds = found != confirmed_.by_table.end() && target.sync.number >= found->second.number;
+    if (!is_stopped(target)) target.sync = holds ? found->second : model::SyncResult();
+    all = std::min(all, target.sync.number);
   }
   worker_.report().tables = std::move(targets);
   worker_.report().listed_sync = listed_;

@@ -1,6 +1,7 @@
 // Syncs: tells the coordinator which syncs the targets of a pipeline have reached. A sync counts for a target
-// only once a checkpoint has stored that progress. The pipeline reaches it without the targets that are
-// stopped at that moment, and the coordinator then fails it. Lives on: the worker's loop.
+// only once a checkpoint has stored that progress. A stopped target instead reports the last sync at which it
+// was still stopped, which fails that sync, and which no longer counts once it continues. Lives on: the
+// worker's loop.
 #pragma once
 
 #include "ingest/worker.h"
@@ -25,7 +26,7 @@ class Syncs {
 
  private:
   struct Progress {
-    int64_t all = 0;  // of the targets that are not stopped
+    int64_t all = 0;
     std::map<std::string, model::SyncResult> by_table = {};
   };
 

@@ -175,7 +175,8 @@ std::string_view to_string(IngestTableState state);
 // The last sync that a target or a consumer group has reached. See IngestHeartbeat::sync_reached.
 struct SyncResult {
   int64_t number = 0;
-  std::string error = {};  // why that sync has failed for it, although it goes on
+  std::string error = {};     // why that sync has failed for it, although it goes on
+  std::string retrying = {};  // the error that holds up a consumer group's next sync
   friend bool operator==(const SyncResult&, const SyncResult&) = default;
 };
 

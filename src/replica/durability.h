@@ -9,6 +9,10 @@
 
 namespace strom::replica {
 
+struct AppendAnswer {
+  model::Offset base_offset;
+};
+
 class WalDurability;
 struct WalLoad;
 

@@ -15,7 +15,7 @@ class MirrorState {
 
   // The model::mirror_number() of the only pipeline that may write to the bucket, or 0 if clients may.
   uint64_t number() const { return number_; }
-  // Whether the mirror may have left offsets without records, from this one on.
+  // Whether the mirror may have left offsets without records, at or after `from`.
   bool has_holes(model::Offset from) const;
 
   // The rest is for the replica, which calls read_table() after each change of its table.
@@ -23,6 +23,7 @@ class MirrorState {
   // Begins to append an empty batch up to the start offset, if that is due.
   void review_start_offset();
   bool is_filling() const { return is_filling_; }
+  // Makes retention keep what the source has or had, and may reset `size_bound` to 0 for that.
   void apply_to(remote::Retention& retention, model::Offset& size_bound) const;
 
  private:

@@ -303,6 +303,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   async::Task<Status> close(bool remove_data);
 
  private:
+  // These members are parts of the replica, and work with its log, durability and tasks.
   friend class MirrorState;
   friend class TopicTransactions;
   // A Durability changes the replica only through this group of calls.

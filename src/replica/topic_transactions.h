@@ -9,10 +9,6 @@
 
 namespace strom::replica {
 
-struct AppendAnswer {
-  model::Offset base_offset;
-};
-
 // A transactional batch for a topic.
 struct TransactionalAppend {
   Slice stored;
@@ -68,8 +64,9 @@ class TopicTransactions {
 
   Replica& replica_;
   TransactionRecovery recovery_;
-  std::vector<model::Offset> overtaken_;  // the first offsets of the transactions that are is_overtaken
-  bool repairs_ = false;                  // repair() runs
+  // The first offsets of open transactions whose producer has since used a newer epoch.
+  std::vector<model::Offset> overtaken_;
+  bool repairs_ = false;  // repair() runs
 };
 
 }  // namespace strom::replica

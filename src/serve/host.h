@@ -72,7 +72,8 @@ struct Host {
   // server.
   async::Address advertised_address() const;
   async::Address local_address() const;
-  // Returns the one at which a child process reaches it. The certificate is valid for the advertised name.
+  // Where a child process reaches that listener. With TLS, it is the advertised address, which the
+  // certificate names.
   async::Address child_bootstrap_address() const {
     return login.uses_tls() ? advertised_address() : local_address();
   }

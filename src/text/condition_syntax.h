@@ -21,12 +21,12 @@ struct ConditionLiteral {
   std::optional<long double> number = std::nullopt;  // if a record's field is compared with it as a number
 };
 
-// BETWEEN becomes two comparisons.
+// A node of a parsed condition. BETWEEN becomes two comparisons.
 struct ConditionSyntax {
   enum class Kind : uint8_t { kAll, kAny, kNot, kIsNull, kLike, kCompare };
 
   Kind kind = Kind::kAll;
-  size_t position = 0;  // of the NOT
+  size_t position = 0;  // for kNot, its offset in the text
   std::vector<ConditionSyntax> parts = {};
   size_t column = 0;
   std::vector<PathStep> path = {};                 // to a field inside the column
@@ -42,7 +42,7 @@ class ConditionSyntaxParser {
   Result<ConditionSyntax> parse();
 
  protected:
-  // Takes what a test is about, and returns a node with its `column` and `path`.
+  // Takes the column or field on the left of a test, and returns a node with its `column` and `path`.
   virtual Result<ConditionSyntax> operand() = 0;
   // Checks a literal that was just taken for this test, and may normalize it.
   virtual Status check(const ConditionSyntax& test, ConditionLiteral& literal) = 0;

@@ -73,6 +73,10 @@ model::PipelineStatus narrowed(model::PipelineStatus status, const model::Pipeli
     return !contains(targets, table.source) && !contains(targets, path.table) &&
            !contains(targets, path.to_string());
   });
+  // What the whole pipeline waits for may be another target.
+  model::MirrorReport mirror = *report.mirror;
+  mirror.sync_waits_for.clear();
+  if (!targets.empty()) report.mirror.set(std::move(mirror));
   if (!report.only_targets_fail) return status;
   report.error.clear();
   for (const IngestTableReport& table : report.tables) {
@@ -80,7 +84,7 @@ model::PipelineStatus narrowed(model::PipelineStatus status, const model::Pipeli
       report.error = fmt::format("{}: {}", table.source, table.retrying);
   }
   for (const auto& [group, result] : report.mirror->group_syncs) {
-    if (report.error.empty() && contains(wait.groups, group)) report.error = result.error;
+    if (report.error.empty() && contains(wait.groups, group)) report.error = result.retrying;
   }
   return status;
 }

@@ -219,6 +219,14 @@ model::PipelineStatus PipelineRunner::status() const {
   return status;
 }
 
+// A target that was stopped when the worker reached the sync may have continued since.
+bool PipelineRunner::has_reached_all(int64_t sync) const {
+  const auto has_reached = [&](const model::IngestTableReport& table) { return table.sync.number >= sync; };
+  // A worker of release 0.4 reports only the sync of the whole pipeline.
+  return reported_ && sync_reached_ >= sync &&
+         (report_.listed_sync == 0 || std::ranges::all_of(report_.tables, has_reached));
+}
+
 // Returns whether the targets and groups that a wait names have reached it, or why one of them cannot.
 Result<bool> PipelineRunner::has_reached_part(const model::PipelineSync& wait) const {
   if (!reported_ || report_.listed_sync < wait.number) return false;
@@ -235,8 +243,8 @@ Result<bool> PipelineRunner::has_reached_part(const model::PipelineSync& wait) c
     results.push_back(table.sync);
     // The table's error may quote a row.
     if (table.state == model::IngestTableState::kStopped) {
-      results.back() = {wait.number, fmt::format("{} is stopped; see `strom ingest status {}`", table.source,
-                                                 pipeline().name)};
+      results.back().error =
+          fmt::format("{} is stopped; see `strom ingest status {}`", table.source, pipeline().name);
     }
   }
   for (const std::string& group : wait.groups) {
@@ -288,8 +296,8 @@ Task<Result<model::PipelineSync>> PipelineRunner::sync(model::PipelineSync wait)
     wait = {pipeline().id, epoch, ++sync_requested_, false, std::move(wait.targets), std::move(wait.groups)};
   const async::Deadline deadline = scope_.deadline_after(kSyncPoll);
   while (true) {
-    wait.reached = wait.targets.empty() && wait.groups.empty() ? sync_reached_ >= wait.number
-                                                               : STROM_CO_TRY(has_reached_part(wait));
+    const bool is_whole = wait.targets.empty() && wait.groups.empty();
+    wait.reached = is_whole ? has_reached_all(wait.number) : STROM_CO_TRY(has_reached_part(wait));
     STROM_CO_TRY(check_can_sync(wait));
     if (wait.reached || deadline.passed(context_.loop)) co_return wait;
     co_await changed_.wait(deadline);

@@ -69,6 +69,7 @@ class PipelineRunner {
   async::Task<void> watch();
   async::Task<void> watch_paused();
   void take_paused_result(model::IngestJobResult result);
+  bool has_reached_all(int64_t sync) const;
   Result<bool> has_reached_part(const model::PipelineSync& wait) const;
   Status check_can_sync(const model::PipelineSync& wait) const;
 

@@ -15,7 +15,6 @@ using model::TypeRoot;
 
 namespace {
 
-// Returns the most digits before the point, or nothing unless the type is an integer or DECIMAL.
 bool is_floating(const DataType& type) {
   return type.root == TypeRoot::kFloat || type.root == TypeRoot::kDouble;
 }

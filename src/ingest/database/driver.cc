@@ -63,8 +63,10 @@ class Driver {
   std::optional<Probe> probe_;
   Syncs syncs_{worker_};
   std::unordered_map<const Table*, SyncGoal> goals_;
-  size_t listed_tables_ = 0;  // how many tables the catalog had for the last sync
-  bool sync_waits_ = false;   // An open sync waits for repairs.
+  size_t listed_tables_ = 0;                     // how many tables the catalog had for the last sync
+  bool sync_waits_ = false;                      // An open sync waits for repairs.
+  std::optional<async::Instant> replays_since_;  // until the stream has passed the probe of its start
+  async::Instant next_hurried_start_;
   async::Instant next_probe_;
   async::Instant next_report_;
 };
@@ -108,8 +110,11 @@ async::Task<Status> Driver::step() {
   STROM_CO_TRY(co_await copy_.copy_some());
   STROM_CO_TRY(co_await tables_.release_snapshot());
   const bool copying = copy_.next_table() != nullptr;
-  if (stream_.must_start(copying, worker_.has_open_sync())) {
+  const bool hurries =
+      worker_.has_open_sync() && !replays_since_ && worker_.loop().now() >= next_hurried_start_;
+  if (stream_.must_start(copying, hurries)) {
     const int64_t now_ms = worker_.wall_ms();
+    replays_since_ = worker_.loop().now();
     probe_ = Probe{STROM_CO_TRY(co_await stream_.start()), now_ms};
   }
   STROM_CO_TRY(co_await passes_.compare_some(sync_waits_));
@@ -164,6 +169,9 @@ async::Task<Status> Driver::send_probe() {
 Status Driver::pass_probe() {
   const Probe probe = std::exchange(probe_, std::nullopt).value();
   if (stream_.started()) worker_.arrived_up_to(probe.wall_ms);
+  // The replays that syncs cause during a copy take at most a tenth of the time.
+  if (const auto since = std::exchange(replays_since_, std::nullopt))
+    next_hurried_start_ = worker_.loop().now() + 9 * (worker_.loop().now() - *since);
   for (const Table& table : tables_) {
     if (table.following() && table.state.count < table.mirror.initial_count())
       return make_error(kHistoryLost, "the source was rolled back: its log lacks changes that table {} has",
@@ -246,7 +254,7 @@ std::vector<model::IngestTableReport> Driver::collect() {
           wait.count(), resync_command(worker_.pipeline(), state.target));
     }
     if (!row.error.empty()) row.state = kStopped;
-    row.sync.number = goals_[&table].reached;
+    row.sync.number = row.state == kStopped ? syncs_.listed() : goals_[&table].reached;
     rows.push_back(std::move(row));
   }
   return rows;

@@ -50,6 +50,7 @@ Task<bool> Feed::run() {
       continue;
     }
     if (refused_row_ || !table_.gate.may_write() || !source_.connected()) {
+      tried_ = sync;
       const std::string why = source_.connected() ? failure_ : context_.supervisor.source_error();
       if (!why.empty()) table_.gate.take_failure(why);
       co_await worker_.pause(kFeedTick);
@@ -61,6 +62,7 @@ Task<bool> Feed::run() {
     if (table_.stopping() || table_.gate.promoted()) continue;
     if (failure_.empty()) backoff.reset();
     take_outcome(outcome, sync);
+    tried_ = sync;
     const bool idle = refusals_ > 1 || (outcome.ok() && !had_session);
     co_await rest(idle ? kStoppedRetryInterval : backoff.next(worker_.connection().random()), sync);
   }
@@ -132,7 +134,8 @@ Task<Status> Feed::run_session() {
 Task<Status> Feed::tend() {
   Session& session = *table_.session;
   const int64_t sync = context_.supervisor.sync();
-  const bool begins_sync = sync > session.sync && sync > synced_;
+  // One sync ends before the next begins, so that frequent syncs cannot keep moving the goals.
+  const bool begins_sync = session.sync <= synced_ && sync > synced_;
   const bool surveys = begins_sync || table_.now() >= session.next_survey ||
                        table_.gate.wants_ends(topic_mirror::gate_time(worker_));
   if (surveys) STROM_CO_TRY(co_await survey());

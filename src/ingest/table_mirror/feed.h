@@ -65,6 +65,7 @@ class Feed final : public Target {
   std::vector<std::string> released_;
   std::optional<std::map<std::string, int64_t>> promoted_offsets_;  // by model::shard_name()
   int64_t synced_ = 0;  // The target has all that its source had at this sync.
+  int64_t tried_ = 0;   // The last session began after the request of this sync.
   std::optional<int64_t> lag_records_;
   int64_t arrived_ms_ = worker_.wall_ms();  // The target has what the source had at this time.
 };

@@ -77,7 +77,7 @@ TargetStatus Feed::status() const {
   report.sync.number = synced_;
   report.mirror.set(std::move(progress));
   return {std::move(report), table_.gate.promoted() || gone_ ? std::nullopt : std::optional(arrived_ms_),
-          lag_records_};
+          lag_records_, tried_};
 }
 
 }  // namespace strom::ingest::table_mirror

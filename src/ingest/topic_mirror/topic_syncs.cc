@@ -59,7 +59,7 @@ void TopicSyncs::tick() {
     copy->set_synced(waiter.result);
   }
   for (auto& [group, waiter] : groups_) {
-    if (!waiter.is_open() && waiter.goal < sync) waiter = {sync, std::nullopt, {waiter.result.number}};
+    if (!waiter.is_open()) waiter.goal = sync;
     if (!waiter.is_open()) continue;
     if (!is_ready(group, waiter)) {
       waiter.wave.reset();
@@ -84,7 +84,7 @@ void TopicSyncs::tick() {
 // retries.
 bool TopicSyncs::is_ready(const std::string& group, Waiter& waiter) {
   bool has_records = true;
-  waiter.result.error.clear();
+  waiter.result.retrying.clear();
   for (const std::string& name : context_.groups.topics_of(group)) {
     const auto copy = copies_.find(name);
     if (copy == copies_.end() || copy->second->stopped()) continue;
@@ -92,7 +92,7 @@ bool TopicSyncs::is_ready(const std::string& group, Waiter& waiter) {
     if (topics_[name].records >= waiter.goal) continue;
     has_records = false;
     if (!copy->second->trouble().empty())
-      waiter.result.error = fmt::format("topic {}: {}", name, copy->second->trouble());
+      waiter.result.retrying = fmt::format("topic {}: {}", name, copy->second->trouble());
   }
   return has_records;
 }

@@ -114,6 +114,7 @@ void members(Is<MirrorOrders> auto& value, auto visit) {
 void members(Is<SyncResult> auto& value, auto visit) {
   visit("number", value.number);
   visit_if_set(visit, "error", value.error);
+  visit_if_set(visit, "retrying", value.retrying);
 }
 
 void members(Is<MirrorProgress> auto& value, auto visit) {

@@ -1,5 +1,5 @@
-// ForwardedReads: the base of a file system that wraps another. It passes on the calls that change and list
-// nothing. Any loop.
+// ForwardedReads: the base of a file system that wraps another. It forwards reads, tokens and shutdown
+// unchecked. Subclasses implement writes, deletions and listings. Any loop.
 #pragma once
 
 #include "fs/file_system.h"

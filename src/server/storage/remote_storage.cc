@@ -1,7 +1,5 @@
 #include "server/storage/remote_storage.h"
 
-#include <algorithm>
-
 #include "async/backoff.h"
 #include "base/contains.h"
 #include "base/logging.h"

@@ -54,8 +54,8 @@ class VerifiedRemote final : public ForwardedReads {
   async::Task<Status> remove(async::EventLoop& loop, std::string path, async::Deadline deadline) override;
   async::Task<Status> remove_all(async::EventLoop& loop, std::string directory,
                                  async::Deadline deadline) override;
-  // The other reads need no check: data files have random names or checksums, which come from documents that
-  // this has returned.
+  // Downloads and ranges need no check: their random names or checksums come from documents that read() has
+  // returned.
   async::Task<Result<std::optional<Buffer>>> read(async::EventLoop& loop, std::string path,
                                                   async::Deadline deadline) override;
   async::Task<Result<std::vector<fs::FileEntry>>> list(async::EventLoop& loop, std::string directory,

@@ -7,6 +7,7 @@
 namespace strom::sql {
 
 void print_view_notice(const SqlCatalog& catalog, const std::string& text);
+// Keeps an error of the code kQueryInvalid, and passes any other to write_failure().
 Error view_failure(const Error& error);
 
 // Frees the name for a new table. A view that the session has stored becomes temporary, and any other one is
