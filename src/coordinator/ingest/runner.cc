@@ -184,6 +184,7 @@ void PipelineRunner::take_heartbeat(std::optional<model::PipelineReport> report,
   if (report) {
     report_ = *std::move(report);
     reported_ = true;
+    lists_syncs_ = lists_syncs_ || report_.listed_sync > 0;
     supervisor_.heard_from(worker_);
   }
   if (!reported_) return;
@@ -222,9 +223,8 @@ model::PipelineStatus PipelineRunner::status() const {
 // A target that was stopped when the worker reached the sync may have continued since.
 bool PipelineRunner::has_reached_all(int64_t sync) const {
   const auto has_reached = [&](const model::IngestTableReport& table) { return table.sync.number >= sync; };
-  // A worker of release 0.4 reports only the sync of the whole pipeline.
   return reported_ && sync_reached_ >= sync &&
-         (report_.listed_sync == 0 || std::ranges::all_of(report_.tables, has_reached));
+         (!lists_syncs_ || (report_.listed_sync >= sync && std::ranges::all_of(report_.tables, has_reached)));
 }
 
 // Returns whether the targets and groups that a wait names have reached it, or why one of them cannot.

@@ -91,6 +91,7 @@ class PipelineRunner {
   async::Instant pass_advanced_;  // when a report last showed progress of a comparison, or none to wait for
   int64_t sync_requested_ = 0;
   int64_t sync_reached_ = 0;
+  bool lists_syncs_ = false;  // A worker of release 0.4 reports only the sync of the whole pipeline.
 
   async::WaitList changed_;
   WorkerSupervisor supervisor_;

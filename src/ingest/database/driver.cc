@@ -169,9 +169,11 @@ async::Task<Status> Driver::send_probe() {
 Status Driver::pass_probe() {
   const Probe probe = std::exchange(probe_, std::nullopt).value();
   if (stream_.started()) worker_.arrived_up_to(probe.wall_ms);
-  // The replays that syncs cause during a copy take at most a tenth of the time.
-  if (const auto since = std::exchange(replays_since_, std::nullopt))
-    next_hurried_start_ = worker_.loop().now() + 9 * (worker_.loop().now() - *since);
+  // The replays that syncs cause during a copy take a tenth of the time, unless they are very long.
+  if (const auto since = std::exchange(replays_since_, std::nullopt)) {
+    const async::Instant now = worker_.loop().now();
+    next_hurried_start_ = now + std::min<async::Duration>(9 * (now - *since), std::chrono::minutes(5));
+  }
   for (const Table& table : tables_) {
     if (table.following() && table.state.count < table.mirror.initial_count())
       return make_error(kHistoryLost, "the source was rolled back: its log lacks changes that table {} has",
