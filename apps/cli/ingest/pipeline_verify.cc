@@ -90,6 +90,7 @@ Result<VerifiedTables> await_results(Session& session, const std::string& name,
   for (const model::PipelineTable& table : asked.tables) tables[table.table].source = table.source;
   PipelineWait wait(session, limits);
   text::Progress progress("compared");
+  int64_t most_rows = 0;  // A pass that has read the source shows the target's rows instead.
   while (true) {
     const PipelineStatus status = STROM_TRY(
         session.run([&](async::Deadline until) { return poll_pipeline(session.connection(), name, until); }));
@@ -100,7 +101,8 @@ Result<VerifiedTables> await_results(Session& session, const std::string& name,
     for (const IngestTableReport& table : status.report.tables) {
       if (table.pass && table.pass->step == model::pass_step::kComparing) rows += table.pass->rows;
     }
-    progress.show(static_cast<uint64_t>(rows), std::nullopt);
+    most_rows = std::max(most_rows, rows);
+    progress.show(static_cast<uint64_t>(most_rows), std::nullopt);
     STROM_TRY(wait.check(status, rows));
   }
 }

@@ -16,10 +16,6 @@ namespace strom::ingest::database {
 
 namespace {
 
-// Changes wait while a page is read, so pages are smaller for a while after one has arrived.
-constexpr size_t kBusyPageBytes = 512 << 10;
-constexpr Millis kBusyPeriod{5000};
-
 class KeyPass final : public Pass {
  public:
   KeyPass(Context& context, Table& table, bool full_speed) : Pass(context, table, full_speed) {
@@ -95,8 +91,7 @@ void KeyPass::repeat_batch() {
 async::Task<Status> KeyPass::compare_page() {
   SourceTable wanted = table_.described;
   if (kind_ == Kind::kRepair) wanted.only_partitions = state_.unverified.partitions;
-  const size_t bytes =
-      worker_.loop().now() < context_.stream.last_change() + kBusyPeriod ? kBusyPageBytes : kPageBytes;
+  const size_t bytes = page_bytes();
   Result<CopyPage> read = CopyPage();
   if (prefetched_ && prefetched_columns_ == wanted.columns && mirror_.differences().is_recording()) {
     read = *std::exchange(prefetched_, std::nullopt);

@@ -95,6 +95,7 @@ Result<bool> Mirror::apply(model::SourcePosition count, SourceEvent& event) {
   const bool deletes = event.kind == SourceEvent::Kind::kDelete;
   const bool moves = !deletes && event.before && !mapper_->same_key(event.before->values, row.values);
   STROM_TRY(convert(row, *definition_, *mapper_, deletes ? Needed::kKey : Needed::kAllColumns));
+  if (digest_ && !deletes && !row.unchanged.empty()) digest_->give_up();
   Status written;
   if (is_log()) {
     written = append(count, event);
@@ -111,6 +112,8 @@ Result<bool> Mirror::apply(model::SourcePosition count, SourceEvent& event) {
   }
   STROM_TRY(name_row(std::move(written), row.values));
   if (deletes || moves) ++removals_;
+  if (digest_) digest_->overwrite(row.values);
+  if (digest_ && moves) digest_->overwrite(event.before->values);
   if (differences_.needs_changes()) {
     if (deletes) row.unchanged.clear();
     const std::vector<int32_t> columns = mapper_->changed_columns(row);

@@ -6,6 +6,7 @@
 #include "ingest/database/columns.h"
 #include "ingest/database/differences.h"
 #include "ingest/database/log_comparison.h"
+#include "ingest/database/row_digest.h"
 #include "ingest/database/state.h"
 #include "ingest/target.h"
 
@@ -65,6 +66,12 @@ class Mirror {
   async::Task<Result<bool>> repair(model::SourcePosition count);
   async::Task<void> end_comparison();
 
+  // apply() tells it of each change, until end_comparison() removes it.
+  std::optional<RowDigest>& digest() { return digest_; }
+  Status digest_source(const SourceTable& table, std::vector<SourceRow> rows);
+  // Adds some rows of the target. Returns their number, or nothing after the last.
+  async::Task<Result<std::optional<size_t>>> digest_target();
+
   // The comparison of a log table, which end_comparison() removes. The calls below are in the order of its
   // steps.
   std::unique_ptr<LogComparison>& log_comparison() { return log_; }
@@ -95,6 +102,7 @@ class Mirror {
   async::Task<Status> check_unused(model::TableInfo target, const SourceTable& table);
   async::Task<Result<std::vector<std::optional<format::RowValue>>>> look_up(KeyValues keys,
                                                                             std::vector<std::string> columns);
+  async::Task<Result<KeyValues>> scan_some(client::KvScanOptions options);
   Result<RowMapper> page_mapper(const SourceTable& table) const;
   Status convert(SourceRow& row, const SourceTable& table, const RowMapper& mapper, Needed needed);
   Status append(model::SourcePosition count, const SourceEvent& event);
@@ -104,7 +112,8 @@ class Mirror {
   std::unique_ptr<client::SourceWriter> writer_;
   Eraser eraser_;
   Differences differences_;
-  std::unique_ptr<client::KvScanner> key_scanner_;
+  std::optional<RowDigest> digest_;
+  std::unique_ptr<client::KvScanner> scanner_;
   std::unique_ptr<LogComparison> log_;
   model::SourcePoint log_repair_{model::SourceId(0), model::SourcePosition(0)};  // of the last appended row
   int64_t removals_ = 0;

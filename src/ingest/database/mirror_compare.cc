@@ -29,25 +29,52 @@ async::Task<Result<int64_t>> Mirror::compare(const SourceTable& table, std::vect
   co_return std::ranges::count_if(found, [](const auto& row) { return row.has_value(); });
 }
 
-async::Task<Result<std::optional<KeyValues>>> Mirror::next_keys() {
-  if (!key_scanner_) {
+async::Task<Result<KeyValues>> Mirror::scan_some(client::KvScanOptions options) {
+  if (!scanner_) {
     STROM_CO_TRY(co_await writer_->flush(worker_.deadline()));
-    client::KvScanOptions options{.columns = schema().primary_key(), .page_bytes = 64 << 10, .at_once = 1};
-    key_scanner_ = STROM_CO_TRY(co_await client::KvScanner::open(worker_.connection(), writer_->table().path,
-                                                                 std::move(options), worker_.deadline()));
+    scanner_ = STROM_CO_TRY(co_await client::KvScanner::open(worker_.connection(), writer_->table().path,
+                                                             std::move(options), worker_.deadline()));
   }
-  if (key_scanner_->finished()) {
+  const auto pages =
+      STROM_CO_TRY(co_await scanner_->poll(async::Deadline::after(worker_.loop(), Millis(50))));
+  KeyValues rows;
+  for (const client::KvRows& page : pages) {
+    KeyValues decoded = STROM_CO_TRY(page.decode());
+    std::ranges::move(decoded, std::back_inserter(rows));
+  }
+  co_return rows;
+}
+
+async::Task<Result<std::optional<KeyValues>>> Mirror::next_keys() {
+  if (scanner_ && scanner_->finished()) {
     co_await end_comparison();
     co_return std::optional<KeyValues>();
   }
-  const auto pages =
-      STROM_CO_TRY(co_await key_scanner_->poll(async::Deadline::after(worker_.loop(), Millis(50))));
-  KeyValues keys;
-  for (const client::KvRows& page : pages) {
-    KeyValues decoded = STROM_CO_TRY(page.decode());
-    std::ranges::move(decoded, std::back_inserter(keys));
+  client::KvScanOptions options{.columns = schema().primary_key(), .page_bytes = 64 << 10, .at_once = 1};
+  co_return std::optional(STROM_CO_TRY(co_await scan_some(std::move(options))));
+}
+
+Status Mirror::digest_source(const SourceTable& table, std::vector<SourceRow> rows) {
+  const RowMapper mapper = STROM_TRY(page_mapper(table));
+  const int64_t nulled = nulled_values_;
+  for (SourceRow& row : rows) {
+    STROM_TRY(convert(row, table, mapper, Needed::kAllColumns));
+    digest_.value().add(RowTally::Side::kSource, row.values);
   }
-  co_return std::optional(std::move(keys));
+  nulled_values_ = nulled;
+  return {};
+}
+
+async::Task<Result<std::optional<size_t>>> Mirror::digest_target() {
+  if (scanner_ && scanner_->finished()) co_return std::optional<size_t>();
+  client::KvScanOptions options{.page_bytes = 512 << 10, .at_once = 1};
+  const KeyValues rows = STROM_CO_TRY(co_await scan_some(std::move(options)));
+  if (scanner_->table().schema_id != writer_->table().schema_id) {
+    digest_.value().give_up();
+    co_return std::optional<size_t>();
+  }
+  for (const format::RowValue& row : rows) digest_.value().add(RowTally::Side::kTarget, row);
+  co_return std::optional(rows.size());
 }
 
 async::Task<Status> Mirror::expect_absent(KeyValues keys) {
@@ -110,8 +137,9 @@ async::Task<void> Mirror::end_comparison() {
   if (log_ && log_->scanner) co_await log_->scanner->close();
   log_.reset();
   differences_ = {};
-  if (key_scanner_) co_await key_scanner_->close();
-  key_scanner_.reset();
+  digest_.reset();
+  if (scanner_) co_await scanner_->close();
+  scanner_.reset();
 }
 
 }  // namespace strom::ingest::database

@@ -10,6 +10,9 @@ constexpr ErrorCode kPassEnded = ErrorCode::kNoRebalanceInProgress;
 constexpr Millis kLoadWindow{250};
 constexpr Millis kBlockedReadPause{100};
 constexpr int kMaxBlockedReads = 30;
+// Changes wait while a page is read, so pages are smaller for a while after one has arrived.
+constexpr size_t kBusyPageBytes = 512 << 10;
+constexpr Millis kBusyPeriod{5000};
 
 }  // namespace
 
@@ -97,6 +100,10 @@ void Pass::charge_query(async::Instant start) {
                                                                  worker_.rules().repair_load);
   context_.next_query =
       std::max(context_.next_query, async::Instant{start.ns - async::Duration(kLoadWindow).count()}) + share;
+}
+
+size_t Pass::page_bytes() const {
+  return worker_.loop().now() < context_.stream.last_change() + kBusyPeriod ? kBusyPageBytes : kPageBytes;
 }
 
 void Pass::retry_read() {

@@ -17,8 +17,10 @@ class Pass {
     async::Instant next_query = {};  // The source rests until then, as --repair-load demands.
   };
 
-  // The table must have a RunningPass. The first is for a primary-key table, and the second for a log table.
+  // The table must have a RunningPass. The last is for a log table. A digest only verifies, and ends with
+  // PassAbandoned unless the table is equal.
   static std::unique_ptr<Pass> of_keys(Context& context, Table& table, bool full_speed);
+  static std::unique_ptr<Pass> of_digest(Context& context, Table& table, bool full_speed);
   static std::unique_ptr<Pass> of_log(Context& context, Table& table, bool full_speed);
   virtual ~Pass() = default;
 
@@ -67,6 +69,7 @@ class Pass {
     co_return result;
   }
   void charge_query(async::Instant start);
+  size_t page_bytes() const;
   void retry_read();
   bool may_write() const;
   bool limits_deletions() const;

@@ -75,8 +75,11 @@ async::Task<Status> PassSchedule::start_pass(Table& table, Kind kind) {
   const bool full_speed = worker_.rules().repair_load >= 1 || request.full_speed ||
                           (kind == Kind::kRepair && table.state.unverified.resynced);
   tables_.apply(table, event::PassBegan{{kind, request.number}});
-  passes_[static_cast<size_t>(kind)] =
-      (table.mirror.is_log() ? Pass::of_log : Pass::of_keys)(context_, table, full_speed);
+  // A key that the user has named may be repeated in the source, so a change does not settle its row.
+  const bool digests = kind == Kind::kVerification && !table.state.keeps_rows &&
+                       table.described.key_origin != KeyOrigin::kNamed && !needs_lookups_.contains(&table);
+  const auto make = table.mirror.is_log() ? Pass::of_log : digests ? Pass::of_digest : Pass::of_keys;
+  passes_[static_cast<size_t>(kind)] = make(context_, table, full_speed);
   if (kind == Kind::kRepair) table.admitted.reset();
   if (kind != Kind::kAdmission && !table.state.unverified.cascaded)
     log_info("ingest", "comparison started pipeline={} table={}", worker_.pipeline().name,
@@ -124,6 +127,7 @@ async::Task<Status> PassSchedule::compare_some(bool syncing) {
   if (time_to_step() > Millis(0) || passes_[turn_]->ended()) co_return Status();
   Pass& pass = *passes_[turn_];
   std::optional<Event> outcome = STROM_CO_TRY(co_await pass.step());
+  if (outcome && std::holds_alternative<event::PassAbandoned>(*outcome)) needs_lookups_.insert(&pass.table());
   const auto waits = [this](const Table& other) { return wants_pass(other, static_cast<Kind>(turn_)); };
   if (pass.take_stuck() && std::ranges::any_of(tables_, waits)) outcome = event::PassAbandoned{};
   co_return outcome ? co_await conclude(pass.table(), *std::move(outcome)) : Status();
@@ -132,6 +136,7 @@ async::Task<Status> PassSchedule::compare_some(bool syncing) {
 async::Task<Status> PassSchedule::conclude(Table& table, Event outcome) {
   if (const auto* finished = std::get_if<event::PassFinished>(&outcome)) {
     const model::PassFindings& found = finished->findings;
+    if (found.equal()) needs_lookups_.erase(&table);
     // Cascades can cause a pass every second.
     if (!table.state.unverified.cascaded) {
       log_info(

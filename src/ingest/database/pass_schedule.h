@@ -41,6 +41,7 @@ class PassSchedule {
   ColumnFollower& columns_;
   std::map<const Table*, PendingVerify> verifies_;
   std::map<const Table*, async::Instant> next_repairs_;
+  std::set<const Table*> needs_lookups_;  // A digest has failed, and no pass has found the table equal since.
   std::array<std::unique_ptr<Pass>, 3> passes_;  // by kind
   std::array<size_t, 3> next_table_{};           // likewise
   size_t turn_ = 0;

@@ -29,6 +29,9 @@ void append_identity(std::string& bytes, const format::Value& value) {
       append_text(datum);
     } else if constexpr (std::is_same_v<T, Buffer>) {
       append_text(as_text(datum));
+    } else if constexpr (std::is_same_v<T, format::Decimal>) {
+      append_bits(bytes, datum.unscaled);
+      append_bits(bytes, datum.scale);
     } else if constexpr (std::is_same_v<T, format::Timestamp>) {
       append_bits(bytes, datum.millis);
       append_bits(bytes, datum.nanos_of_milli);
@@ -53,6 +56,7 @@ Error tally_file_error(int number) {
 
 RowHash hash_row(const format::RowValue& row, std::span<const size_t> columns) {
   std::string bytes;
+  bytes.reserve(256);
   for (const size_t column : columns) append_identity(bytes, row.fields[column]);
   return std::hash<std::string>{}(bytes) & ~uint64_t{1};
 }

@@ -82,7 +82,8 @@ class DatabaseScenario {
       pipeline.settings.set("on-truncate", "stop");
     }
     if (world_.chance(0.7)) pipeline.settings.set("repair-load", "1");
-    if (world_.chance(0.2)) pipeline.settings.set("verify-every", "3s");
+    verifies_itself_ = world_.chance(0.2);
+    if (verifies_itself_) pipeline.settings.set("verify-every", "3s");
     const auto created = pipes_.change({.pipeline = std::move(pipeline)});
     STROM_CHECK(created.ok(), "{}; seed {}", created.error().message, world_.seed());
   }
@@ -130,6 +131,7 @@ class DatabaseScenario {
     }
     pipes_.expect(synced.ok(), synced.ok() ? "" : "the remedy has failed: " + synced.error().message);
     if (pipes_.violation().empty() && world_.chance(0.3)) check_verification();
+    if (pipes_.violation().empty() && !verifies_itself_ && world_.chance(0.3)) check_busy_verification();
   }
 
   void apply_remedies() {
@@ -220,6 +222,36 @@ class DatabaseScenario {
     }
   }
 
+  // While other keys change, one row differs in a way that no log shows, or none does.
+  void check_busy_verification() {
+    constexpr int64_t kQuietKey = 500;
+    ModelTable& table = database_.tables.at("orders");
+    const bool is_mirrored = world_.chance(0.5);
+    const format::RowValue row = workload_.new_row(table, kQuietKey);
+    if (is_mirrored)
+      database_.write(table, {{.kind = ingest::SourceEvent::Kind::kUpsert, .row = {row}}}, true);
+    pipes_.expect(pipes_.sync().ok(), "a healthy pipeline has not synced");
+    const bool is_in_source = world_.chance(0.6);
+    table.rows.erase(kQuietKey);
+    if (is_in_source) table.rows[kQuietKey] = workload_.new_row(table, kQuietKey);
+
+    const int64_t request = pipes_.order(PipelineAction::kVerify, {"orders"}).value().verify_request;
+    std::optional<model::PassFindings> found;
+    for (int turn = 0; turn < 6000 && !(found && found->request >= request); ++turn) {
+      if (turn < 40) workload_.write_rows();
+      pipes_.wait(Millis(world_.random(0, turn < 40 ? 40 : 200)));
+      workload_.settle();
+      const model::PipelineReport report = pipes_.status().report;
+      found = std::ranges::find(report.tables, "orders", &model::IngestTableReport::table)->last_verify;
+    }
+    pipes_.expect(found && found->request >= request && found->missing == (is_in_source && !is_mirrored) &&
+                      found->different == (is_in_source && is_mirrored) &&
+                      found->extra == (!is_in_source && is_mirrored),
+                  fmt::format("a busy verification says: {}", found ? to_string(*found) : "nothing"));
+    table.rows[kQuietKey] = row;
+    database_.write(table, {{.kind = ingest::SourceEvent::Kind::kDelete, .row = {row}}}, true);
+  }
+
   const ingest::database::State& stored_state() {
     const model::PipelineCheckpoint& checkpoint = pipes_.checkpoint();
     if (std::exchange(stored_version_, checkpoint.version) != checkpoint.version)
@@ -247,6 +279,7 @@ class DatabaseScenario {
   const ModelSource::Observer observer_;
   DatabaseWorkload workload_;
   bool is_strict_ = false;  // The pipeline's settings stop a table where the defaults would repair it.
+  bool verifies_itself_ = false;
   int64_t stopped_tables_ = 0;
   int64_t stored_version_ = -1;
   ingest::database::State stored_;

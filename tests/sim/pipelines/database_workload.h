@@ -33,6 +33,7 @@ class DatabaseWorkload {
   void refill();
   // Makes all commits visible, and starts the source.
   void settle();
+  format::RowValue new_row(const ModelTable& table, int64_t key);
 
   const Past& past(const std::string& table) { return pasts_[table]; }
   int64_t lost_logs() const { return lost_logs_; }
@@ -41,7 +42,6 @@ class DatabaseWorkload {
  private:
   ModelTable* pick();
   void create(const std::string& name);
-  format::RowValue new_row(const ModelTable& table, int64_t key);
   int64_t random_key(bool may_be_anchor);
   void insert_anchors(ModelTable& table);
   void change_unlogged(ModelTable& table);
