@@ -105,7 +105,9 @@ class SelectedGroups final : public GroupMirror {
     if (!obstacles_) obstacles_.emplace(ledger_);
     std::optional<GroupObstacle> found = obstacles_->of_group(request, group);
     if (found || (ledger_.groups().contains(group) && ledger_.groups().at(group).is_listed)) return found;
-    return GroupObstacle{fmt::format("the source has no group {} that --groups selects", shown_group(group)),
+    return GroupObstacle{fmt::format("the source has no group {} that --groups selects. Check its name, "
+                                     "or widen --groups with `strom ingest alter`",
+                                     shown_group(group)),
                          true};
   }
 

@@ -61,9 +61,10 @@ class TopicMirror final : public Supervisor {
   async::Instant next_settings_{};
   async::TaskScope tasks_;
   TopicPump pump_{context_, copies_, tasks_};
-  TopicSyncs syncs_{context_, copies_, [this](const std::string& topic) {
-                      return left_out_.contains(topic) || foreign_.contains(topic);
-                    }};
+  TopicSyncs syncs_{
+      context_, copies_,
+      [this](const std::string& topic) { return mirrors_topic(worker_.pipeline(), filter_, topic); },
+      [this](const std::string& topic) { return left_out_.contains(topic) || foreign_.contains(topic); }};
 };
 
 Task<Status> TopicMirror::run_with_tasks() {

@@ -118,14 +118,24 @@ void TopicSyncs::finish(Waiter& waiter, std::optional<GroupObstacle> obstacle) {
 }
 
 std::optional<GroupObstacle> TopicSyncs::obstacle_of(const std::string& group, const Wave& wave) const {
-  for (const std::string& topic : context_.groups.topics_of(group)) {
+  const std::vector<std::string> topics = context_.groups.topics_of(group);
+  for (const std::string& topic : topics) {
     const auto copy = copies_.find(topic);
     if (copy == copies_.end() ? !is_left_out_(topic) : !copy->second->stopped()) continue;
     return GroupObstacle{fmt::format("group {} has offsets in topic {}, which is stopped or left out",
                                      shown_group(group), topic),
                          true};
   }
-  return context_.groups.obstacle_of_group(wave.groups_request, group);
+  std::optional<GroupObstacle> found = context_.groups.obstacle_of_group(wave.groups_request, group);
+  const auto is_mirrored = [this](const std::string& topic) {
+    return copies_.contains(topic) || is_selected_(topic);
+  };
+  if (found || topics.empty() || std::ranges::any_of(topics, is_mirrored)) return found;
+  return GroupObstacle{
+      fmt::format("group {} has offsets only in topics that the pipeline does not mirror, such as {}. "
+                  "Check --exclude, or give `strom ingest alter` the whole list of --topics",
+                  shown_group(group), topics.front()),
+      true};
 }
 
 void TopicSyncs::describe(model::MirrorReport& report) const {

@@ -10,10 +10,13 @@ namespace strom::ingest::topic_mirror {
 
 class TopicSyncs {
  public:
-  // The function says whether the pipeline selects a topic that cannot have a copy.
-  using IsLeftOut = std::function<bool(const std::string& topic)>;
-  TopicSyncs(CopyContext& context, const TopicCopies& copies, IsLeftOut is_left_out)
-      : context_(context), copies_(copies), is_left_out_(std::move(is_left_out)) {}
+  using TopicTest = std::function<bool(const std::string& topic)>;
+  // `is_left_out` says whether the pipeline selects a topic that cannot have a copy.
+  TopicSyncs(CopyContext& context, const TopicCopies& copies, TopicTest is_selected, TopicTest is_left_out)
+      : context_(context),
+        copies_(copies),
+        is_selected_(std::move(is_selected)),
+        is_left_out_(std::move(is_left_out)) {}
 
   // Has the next survey find the ends that topics need for this sync.
   void seek_records(int64_t sync);
@@ -49,7 +52,8 @@ class TopicSyncs {
 
   CopyContext& context_;
   const TopicCopies& copies_;
-  const IsLeftOut is_left_out_;
+  const TopicTest is_selected_;
+  const TopicTest is_left_out_;
   int64_t begun_ = 0;  // the last sync that this has noticed
   int64_t schemas_ticket_ = 0;
   async::Instant next_wave_;

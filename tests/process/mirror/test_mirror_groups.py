@@ -418,4 +418,7 @@ def test_a_sync_of_some_topics_or_groups_ignores_a_topic_that_has_stopped(old, n
     expect(mirror.failure("sync", kept, lost), "recreated", "resync")
     expect(mirror.failure("sync", "--group", lost), f"has offsets in topic {lost}, which is stopped")
     expect(mirror.failure("sync", "--group", f"{topic}-absent"), "the source has no group")
+    fill(old, f"other-{topic}")
+    set_offset(old, f"{topic}-elsewhere", f"other-{topic}", 10)
+    expect(mirror.failure("sync", "--group", f"{topic}-elsewhere"), "only in topics that the pipeline does not mirror")
     expect(mirror.failure("sync", "absent"), "has no topic 'absent'")
