@@ -153,7 +153,7 @@ void report_ingested_tables(const PipelineStatus& status, Report& report) {
 }
 
 // These lines follow the list of tables, whose columns scripts may read.
-void print_table_remarks(const std::vector<IngestTableReport>& tables) {
+void print_table_remarks(const std::string& pipeline, const std::vector<IngestTableReport>& tables) {
   const char* separator = "\n";
   for (const IngestTableReport& table : tables) {
     const auto print = [&](const std::string& text) {
@@ -165,6 +165,12 @@ void print_table_remarks(const std::vector<IngestTableReport>& tables) {
     if (table.last_pass && table.last_pass->skipped.empty()) print(findings_text(*table.last_pass));
     if (table.repaired_rows > 0) print(fmt::format("rows repaired in total: {}", table.repaired_rows));
     std::ranges::for_each(table.notes, print);
+    if (!table.differs() || (table.pass && table.pass->repairs)) continue;
+    std::fflush(stdout);
+    fmt::print(
+        stderr,
+        "to repair {1}, run `strom ingest resync {0} {1}`, which deletes every row that the source lacks\n",
+        pipeline, printable(table.table));
   }
 }
 
@@ -212,7 +218,7 @@ Status print_pipeline(const PipelineStatus& status, Output output) {
   }
   report.finish();
   if (status.pipeline.mirrors()) print_mirror_remarks(status);
-  print_table_remarks(status.report.tables);
+  print_table_remarks(status.pipeline.name, status.report.tables);
   if (!status.pipeline.pause_reason.empty())
     fmt::print("\npaused because {}\n", printable(status.pipeline.pause_reason));
   if (!status.report.error.empty()) fmt::print("\nerror: {}\n", printable(status.report.error, "\n"));

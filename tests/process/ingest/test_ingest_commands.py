@@ -171,6 +171,7 @@ def test_verify_shows_differences_everywhere_and_changes_nothing(shared, source,
 
     counts = "1 row missing, 1 different, 2 extra"
     assert f"{counts}; not repaired" in strom(shared, "ingest", "status", pipeline.name)
+    assert f"`strom ingest resync {pipeline.name} orders`" in run(shared, "ingest", "status", pipeline.name).stderr
     assert counts in issues(shared)["ingest_table_differs"] and counts in run(shared, "doctor").stdout
     assert counts in sql_warnings(pipeline, "orders")[0]
     api = Api(shared)
