@@ -15,10 +15,10 @@ constexpr uint64_t kMaxLastRows = 1'000'000;
 void add_choice_options(CLI::App& command, ScanArguments& arguments) {
   add_list(command, "--columns", arguments.columns, "Comma-separated list of columns to print, in order.");
   command
-      .add_option(
-          "--where", arguments.where,
-          "Row filter, such as \"city = 'Berlin' AND fare > 10\". Supports =, <>, <, <=, >, >=, IN, "
-          "LIKE, IS NULL, AND, OR, NOT and parentheses. For a topic, also JSON fields such as value->>'url'.")
+      .add_option("--where", arguments.where,
+                  "Row filter, such as \"city = 'Berlin' AND fare > 10\". Supports =, <>, <, <=, >, >=, IN, "
+                  "BETWEEN, LIKE, IS NULL, AND, OR, NOT and parentheses. For a topic, also JSON fields such "
+                  "as value->>'url'.")
       ->option_text("CONDITION");
   command.add_option("-n,--limit", arguments.print.limit, "Maximum number of rows to print.")
       ->check(CLI::PositiveNumber);
