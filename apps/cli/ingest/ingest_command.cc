@@ -192,6 +192,14 @@ Status promote_pipeline(const IngestArguments& arguments) {
   return promote_targets(*session, request, limits, arguments.output);
 }
 
+void add_sync_flags(CLI::App& sync, IngestArguments& arguments) {
+  sync.add_option("TARGET", arguments.tables,
+                  "Topics or tables to wait for. Default: all, unless --group is given.");
+  sync.add_option("--group", arguments.groups,
+                  "A consumer group to wait for, with its topics. May be repeated.")
+      ->allow_extra_args(false);
+}
+
 Command add_promote_flags(CLI::App* promote, const std::shared_ptr<IngestArguments>& arguments) {
   promote->add_option("TARGET", arguments->tables, "Topics or tables, by their source or target names.");
   promote->add_flag("--all", arguments->all, "Promote every target of the mirror.");
@@ -239,11 +247,7 @@ Command add_ingest_command(CLI::App& app) {
   commands.push_back(with_session(add("status", "Show a pipeline's tables, progress and errors."), arguments,
                                   show_pipeline));
   CLI::App* sync = add("sync", "Wait until the source's present state has arrived.");
-  sync->add_option("TARGET", arguments->tables,
-                   "Topics or tables to wait for. Default: all, unless --group is given.");
-  sync->add_option("--group", arguments->groups,
-                   "A consumer group to wait for, with its topics. May be repeated.")
-      ->allow_extra_args(false);
+  add_sync_flags(*sync, *arguments);
   CLI::App* verify = add("verify", "Compare tables with their source database, and fail if they differ.");
   verify->add_option("TABLE", arguments->tables, "Source or target tables. Default: all tables.");
   verify->add_flag("--full-speed", arguments->full_speed,

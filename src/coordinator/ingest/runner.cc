@@ -232,6 +232,7 @@ Result<bool> PipelineRunner::has_reached_part(const model::PipelineSync& wait) c
   if (!reported_ || report_.listed_sync < wait.number) return false;
   const model::PipelineStatus shown = status();
   std::vector<model::PipelineTable> known;
+  known.reserve(shown.report.tables.size());
   for (const model::IngestTableReport& table : shown.report.tables)
     known.push_back({table.source, table.table});
   std::vector<model::SyncResult> results;

@@ -26,7 +26,7 @@ Event parse_event(const std::string& name, const std::string& word, const Lifecy
   using enum Doubt::Kind;
   static const std::map<std::string, Doubt::Kind> doubts = {
       {"definition", kDefinition}, {"unlogged", kUnlogged}, {"truncated", kTruncated}, {"swapped", kSwapped}};
-  const auto number = static_cast<LogPosition>(std::atoi(word.c_str()));
+  const auto number = static_cast<LogPosition>(std::strtol(word.c_str(), nullptr, 10));
   const model::SourcePosition era = model::era_start(model::era_of(table.state.count) + 1);
   const std::map<std::string, Event> events = {
       {"listed", event::Listed{word}},

@@ -29,7 +29,7 @@ Options options_of_job(const model::IngestJob& job) {
 
 }  // namespace
 
-IngestChildren::Child& IngestChildren::spawn(model::IngestJob job, bool is_worker) {
+IngestChildren::Child& IngestChildren::spawn(const model::IngestJob& job, bool is_worker) {
   async::SimMachine& machine = world_.add_machine(fmt::format("child-{}", children_.size()));
   // No call of a model source blocks, so this alone decides how fast a driver runs.
   machine.set_longest_call(Millis(world_.random(20, 120)));
@@ -70,7 +70,7 @@ Task<model::IngestJobResult> IngestChildren::run_ingest_job(std::string subcomma
                                                             async::Deadline deadline) {
   if (subcommand != "ingest-check") co_return model::IngestJobResult();
   async::EventLoop& loop = *world_.current();
-  Child& child = spawn(std::move(job), false);
+  Child& child = spawn(job, false);
   while (!child.ended() && !deadline.passed(loop))
     co_await async::sleep_until(loop, async::Deadline::after(loop, kChildPoll));
   co_return child.result.value_or(model::IngestJobResult{.error = "the check has not ended"});
@@ -78,7 +78,7 @@ Task<model::IngestJobResult> IngestChildren::run_ingest_job(std::string subcomma
 
 Task<std::string> IngestChildren::run_ingest_worker(model::IngestJob job, async::StopSource& stop) {
   async::EventLoop& loop = *world_.current();
-  Child& child = spawn(std::move(job), true);
+  Child& child = spawn(job, true);
   while (!child.ended() && !stop.stop_requested())
     co_await async::sleep_until(loop, async::Deadline::after(loop, kChildPoll, &stop));
   if (child.ended()) co_return "the worker has ended";

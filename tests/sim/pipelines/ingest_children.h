@@ -48,7 +48,7 @@ class IngestChildren final : public coordinator::IngestPort {
     bool ended() const { return result || runtime->crashed(); }
   };
 
-  Child& spawn(model::IngestJob job, bool is_worker);
+  Child& spawn(const model::IngestJob& job, bool is_worker);
   async::Task<void> run_child(Child* child, model::IngestJob job);
   static void request_stop(Child& child);
   static void kill(Child& child);

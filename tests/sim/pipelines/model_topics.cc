@@ -37,8 +37,8 @@ class ModelReader final : public TopicReader {
     Fetched fetched{.interrupted =
                         std::exchange(interruptions_, cluster_.interruptions) != cluster_.interruptions};
     for (size_t i = 0; !fetched.interrupted && i < std::min(next_.size(), topic.partitions.size()); ++i) {
-      const int64_t end =
-          std::min<int64_t>(std::ssize(topic.partitions[i]), next_[i] + cluster_.world.random(1, 6));
+      const auto most = static_cast<int64_t>(cluster_.world.random(1, 6));
+      const int64_t end = std::min<int64_t>(std::ssize(topic.partitions[i]), next_[i] + most);
       for (; next_[i] < end; ++next_[i]) fetched.messages.push_back(topic.partitions[i][next_[i]]);
       fetched.reached[static_cast<int32_t>(i)] = next_[i];
     }
@@ -76,6 +76,7 @@ class ModelReader final : public TopicReader {
 Result<std::vector<std::string>> topic_names(const ModelTopics& cluster) {
   STROM_TRY(check_cluster(cluster));
   std::vector<std::string> names;
+  names.reserve(cluster.topics.size());
   for (const auto& [name, topic] : cluster.topics) names.push_back(name);
   return names;
 }
@@ -147,7 +148,8 @@ class ModelFetcher final : public SourceFetcher {
       if (place.next > std::ssize(log)) {
         runs_.push_back({.topic = entry, .partition = index, .error = "the offset is out of range"});
       } else if (place.next < std::ssize(log)) {
-        const int64_t count = std::min<int64_t>(std::ssize(log) - place.next, cluster_.world.random(1, 6));
+        const auto most = static_cast<int64_t>(cluster_.world.random(1, 6));
+        const int64_t count = std::min<int64_t>(std::ssize(log) - place.next, most);
         runs_.push_back({entry, index, 0, keep(std::span(log).subspan(place.next, count))});
         place = {place.next + count};
       } else if (!std::exchange(place.ended, true)) {

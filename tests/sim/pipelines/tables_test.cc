@@ -102,7 +102,8 @@ class TableScenario {
   }
 
   void step() {
-    auto& [name, columns] = *std::next(tables_.begin(), world_.random(0, tables_.size() - 1));
+    const auto chosen = static_cast<ptrdiff_t>(world_.random(0, tables_.size() - 1));
+    auto& [name, columns] = *std::next(tables_.begin(), chosen);
     const uint64_t kind = world_.random(0, 99);
     if (kind < 78) {
       pipes_.run(write(name, world_.random(1, 5))).value();

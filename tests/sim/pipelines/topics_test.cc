@@ -79,7 +79,8 @@ class TopicScenario {
   }
 
   void step() {
-    auto& [name, topic] = *std::next(source_.topics.begin(), world_.random(0, source_.topics.size() - 1));
+    const auto chosen = static_cast<ptrdiff_t>(world_.random(0, source_.topics.size() - 1));
+    auto& [name, topic] = *std::next(source_.topics.begin(), chosen);
     const uint64_t kind = world_.random(0, 99);
     if (kind < 80) {
       produce(name);
