@@ -60,6 +60,7 @@ class Driver {
   Stream stream_{tables_, checkpointer_, columns_, catalog_};
   InitialCopy copy_{tables_, checkpointer_, columns_, catalog_};
   PassSchedule passes_{{tables_, catalog_, stream_}, columns_};
+  bool has_read_catalog_ = false;
   std::optional<Probe> probe_;
   Syncs syncs_{worker_};
   std::unordered_map<const Table*, SyncGoal> goals_;
@@ -78,7 +79,8 @@ async::Task<Status> Driver::run() {
     status = co_await columns_.erase_excluded(tables_[i]);
   while (status.ok() && !worker_.stopping()) status = co_await step();
   if (status.code() == kHistoryLost) lose_history(tables_, status.error());
-  if (loaded) {
+  // A new pipeline's checkpoint claims tables that have no state yet, so only the catalog may replace it.
+  if (loaded && (tables_.size() > 0 || has_read_catalog_)) {
     // After a failure of the source this records how far its history went, which exposes a rollback.
     const Status stored = co_await checkpointer_.store();
     if (status.ok() || status.code() == kHistoryLost) status = stored;
@@ -100,6 +102,7 @@ async::Task<Status> Driver::step() {
   Agenda& agenda = tables_.agenda;
   if (due(agenda.catalog, kCatalogInterval)) {
     STROM_CO_TRY(co_await catalog_.read());
+    has_read_catalog_ = true;
     // A slow reading must leave time for other work, unless it has itself asked for the next one.
     if (agenda.catalog != async::Instant{}) agenda.catalog = worker_.loop().now() + kCatalogInterval;
   }

@@ -49,6 +49,15 @@ class DatabaseScenario {
     return pipes_.violation();
   }
 
+  // Returns how many of the source's tables the pipeline does not own after an outage that began with it.
+  int64_t unclaimed_after_first_outage() {
+    create_pipeline();
+    database_.is_down = true;
+    pipes_.wait(10s);
+    database_.is_down = false;
+    return std::ssize(database_.tables) - std::ssize(pipes_.checkpoint().tables);
+  }
+
   async::Instant now() const { return world_.now(); }
   int64_t stopped_tables() const { return stopped_tables_; }
   int64_t repaired_rows() { return pipes_.status().total(&model::IngestTableReport::repaired_rows); }
@@ -308,6 +317,11 @@ TEST(DatabaseMirrorSimulation, OneSeedGivesOneRun) {
     return scenario.now().ns;
   };
   EXPECT_EQ(end_of_run(), end_of_run());
+}
+
+TEST(DatabaseMirrorSimulation, ANewPipelineKeepsItsTargetsWhileTheSourceIsDown) {
+  for (const uint64_t seed : seeds(5, 100))
+    ASSERT_EQ(DatabaseScenario(seed).unclaimed_after_first_outage(), 0) << run_again(seed);
 }
 
 std::string first_violation(PlantedFault planted) {
