@@ -17,6 +17,11 @@ std::optional<uint64_t> chosen_seed() {
   return seed == nullptr ? std::nullopt : std::optional(std::strtoull(seed, nullptr, 10));
 }
 
+uint64_t chosen_count() {
+  const char* count = std::getenv("STROM_SIM_COUNT");
+  return count == nullptr ? 1 : std::strtoull(count, nullptr, 10);
+}
+
 bool full_scale() {
   const char* scale = std::getenv("STROM_TEST_SCALE");
   return scale != nullptr && std::string_view(scale) == "full";
@@ -25,9 +30,9 @@ bool full_scale() {
 }  // namespace
 
 std::vector<uint64_t> seeds(uint64_t quick, uint64_t full) {
-  if (const auto seed = chosen_seed()) return {*seed};
-  std::vector<uint64_t> all(full_scale() ? full : quick);
-  std::iota(all.begin(), all.end(), 1);
+  const std::optional<uint64_t> first = chosen_seed();
+  std::vector<uint64_t> all(first ? chosen_count() : full_scale() ? full : quick);
+  std::iota(all.begin(), all.end(), first.value_or(1));
   return all;
 }
 

@@ -11,7 +11,8 @@
 
 namespace strom::sim {
 
-// That of the environment, else 1 and up: as many as the scale says.
+// Returns STROM_SIM_COUNT seeds (one by default) from STROM_SIM_SEED on, else from 1 as many as the scale
+// says.
 std::vector<uint64_t> seeds(uint64_t quick, uint64_t full);
 
 // The seeds from 1 on until the CPU time is used, `full` at full scale; one at least.
