@@ -122,6 +122,12 @@ async::Task<Result<Worker::ForeignTables>> Worker::store(model::PipelineCheckpoi
   }
 }
 
+async::Task<Status> Worker::check_current() {
+  const Result<model::IngestOrders> orders = co_await heartbeat(std::nullopt);
+  if (!orders.ok()) co_return Error{ErrorCode::kNetwork, orders.error().message};
+  co_return Status();
+}
+
 async::Task<void> Worker::send_heartbeats() {
   while (!scope_.stopping()) {
     // The coordinator replaces a worker whose heartbeats fail or end.

@@ -78,6 +78,8 @@ class Worker {
   async::Task<Status> store(std::function<model::PipelineCheckpoint()> render, GiveUp give_up = nullptr);
   // Stores this checkpoint even if it is unchanged. If tables are returned, nothing was stored.
   async::Task<Result<ForeignTables>> store(model::PipelineCheckpoint checkpoint);
+  // Fails with kNetwork unless the coordinator answers that it has not replaced this worker.
+  async::Task<Status> check_current();
 
   // Returns the number of the last sync, or 0. IngestHeartbeat::sync_reached says when it is reached.
   int64_t requested_sync() const { return sync_requested_; }

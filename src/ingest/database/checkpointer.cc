@@ -77,8 +77,14 @@ async::Task<Status> Checkpointer::write(std::string renewed) {
       if (owners.contains(taken.target)) tables_.apply(*table, event::Refused{owners.at(taken.target)});
     }
   };
+  const int64_t version = worker_.checkpoint().version;
   STROM_CO_TRY(co_await worker_.store(render, give_up));
   for (auto& [table, taken] : snapshot) table->saved = std::move(taken);
+  // An unchanged checkpoint is not sent. If it has no position either, nothing else keeps a replaced worker
+  // from releasing log that the tables of its successor need.
+  if (positions.empty() && reached > saved_reached_ && worker_.checkpoint().version == version) {
+    if (!(co_await worker_.check_current()).ok()) co_return Status();
+  }
   // A backlog can take long to replay, so progress also ends an error.
   if (saved_reached_ > 0 && reached > saved_reached_ && background_) worker_.recovered();
   saved_reached_ = reached;

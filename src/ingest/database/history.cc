@@ -23,6 +23,7 @@ async::Task<Status> resume_history(TableSet& tables, Checkpointer& checkpointer,
   // advanced.
   STROM_CO_TRY(co_await checkpointer.store(stored.source));
   STROM_CO_TRY(co_await tables.ask(&Source::describe));
+  STROM_CO_TRY(co_await tables.worker.check_current());  // The slot may be a successor's by now.
   co_return co_await tables.ask(&Source::renew, stored.source);
 }
 

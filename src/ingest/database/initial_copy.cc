@@ -64,6 +64,7 @@ async::Task<Result<bool>> InitialCopy::ensure_history(Table& table) {
                       worker_.pipeline().name)});
     co_return false;
   }
+  STROM_CO_TRY(co_await worker_.check_current());  // The slot may be a successor's by now.
   STROM_CO_TRY(co_await tables_.ask(&Source::create));
   tables_.has_history = true;
   tables_.agenda.catalog = {};  // It reports the retained log.

@@ -58,6 +58,22 @@ class DatabaseScenario {
     return std::ssize(database_.tables) - std::ssize(pipes_.checkpoint().tables);
   }
 
+  // The first worker is cut off before it can create the slot, or before it can renew an invalid one.
+  // Returns how many slots were created since, or nothing for a source without slots.
+  std::optional<int64_t> slots_beside_an_isolated_worker(bool renews) {
+    if (!database_.is_postgres()) return std::nullopt;
+    create_pipeline();
+    if (renews && (is_strict_ || !pipes_.sync().ok())) return std::nullopt;
+    database_.is_down = true;
+    if (renews) database_.lose_log();
+    pipes_.wait(1s);
+    pipes_.isolate_worker();
+    const int64_t before = database_.slot;
+    workload_.settle();
+    pipes_.wait(30s);
+    return database_.slot - before;
+  }
+
   async::Instant now() const { return world_.now(); }
   int64_t stopped_tables() const { return stopped_tables_; }
   int64_t repaired_rows() { return pipes_.status().total(&model::IngestTableReport::repaired_rows); }
@@ -156,11 +172,18 @@ class DatabaseScenario {
     pipes_.order(resyncs ? PipelineAction::kResync : PipelineAction::kResume, std::move(tables)).value();
   }
 
+  // A target lacks them if its source table was dropped early in the copy.
+  bool has_anchors(const std::string& name) {
+    return std::ranges::any_of(pipes_.rows({"mirror", name}), [](const NamedRow& row) {
+      return row.at("id").get<int64_t>() >= DatabaseWorkload::kFirstAnchor;
+    });
+  }
+
   bool may_stop(const model::IngestTableReport& table) {
     const DatabaseWorkload::Past& past = workload_.past(table.table);
     if (is_strict_) return table.error.contains("`strom ingest ");
     if (table.error.contains("the source lacks") || table.error.contains("The log table lacks"))
-      return past.wiped || past.lost_anchors;
+      return past.wiped || past.lost_anchors || (past.dropped && !has_anchors(table.table));
     // A resync removes a dropped table from the pipeline, and leaves its target.
     if (table.error.contains("already exists and has rows")) return past.dropped;
     if (table.error.contains("lost its log twice")) return workload_.lost_logs() > 1;
@@ -322,6 +345,14 @@ TEST(DatabaseMirrorSimulation, OneSeedGivesOneRun) {
 TEST(DatabaseMirrorSimulation, ANewPipelineKeepsItsTargetsWhileTheSourceIsDown) {
   for (const uint64_t seed : seeds(5, 100))
     ASSERT_EQ(DatabaseScenario(seed).unclaimed_after_first_outage(), 0) << run_again(seed);
+}
+
+TEST(DatabaseMirrorSimulation, OnlyTheCurrentWorkerCreatesASlot) {
+  for (const uint64_t seed : seeds(12, 200)) {
+    for (const bool renews : {false, true})
+      ASSERT_EQ(DatabaseScenario(seed).slots_beside_an_isolated_worker(renews).value_or(1), 1)
+          << run_again(seed);
+  }
 }
 
 std::string first_violation(PlantedFault planted) {

@@ -184,6 +184,12 @@ void PipelineWorld::break_something() {
   }
 }
 
+void PipelineWorld::isolate_worker() {
+  const std::string worker = children_.newest_worker()->name();
+  world_.fabric().cut(worker, "coordinator");
+  repairs_.emplace(world_.now() + 1h, [this, worker] { world_.fabric().heal(worker, "coordinator"); });
+}
+
 void PipelineWorld::heal() {
   while (!repairs_.empty()) repairs_.extract(repairs_.begin()).mapped()();
 }

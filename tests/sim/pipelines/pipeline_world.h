@@ -44,6 +44,8 @@ class PipelineWorld {
 
   // Kills, pauses or cuts off the worker or a server. A later wait() or heal() ends that.
   void break_something();
+  // Cuts the newest worker off from the coordinator until heal().
+  void isolate_worker();
   void heal();
 
   Result<model::IngestJobResult> change(model::PipelineChange change);
