@@ -110,7 +110,8 @@ class Admin {
   explicit Admin(Connection& connection) : connection_(connection) {}
   // For the pipeline with this model::mirror_number(). It may alter the tables that it mirrors, and create
   // and drop their partitions. Those calls fail with kInvalidProducerId on any other table, such as a
-  // promoted one. With the name of an ingest `worker`, alters fail once the coordinator has replaced that.
+  // promoted one. With the name of an ingest `worker`, creating and altering a table fail once the
+  // coordinator has replaced that.
   Admin(Connection& connection, uint64_t mirror, std::string worker = {})
       : connection_(connection), mirror_(mirror), worker_(std::move(worker)) {}
 

@@ -121,8 +121,9 @@ Task<Status> Admin::create_table(model::TablePath path, model::TableDescriptor d
 Task<Result<std::string>> Admin::create_table_with_notice(model::TablePath path,
                                                           model::TableDescriptor descriptor,
                                                           IfExists if_exists, Deadline deadline) {
-  co_return co_await send_create_table(connection_, create_table_request(path, descriptor, if_exists),
-                                       deadline);
+  proto::CreateTableRequest request = create_table_request(path, descriptor, if_exists);
+  if (!worker_.empty()) request.set_strom_worker(worker_);
+  co_return co_await send_create_table(connection_, std::move(request), deadline);
 }
 
 Task<Result<std::string>> Admin::create_table_with_defaults(model::TablePath path,
@@ -136,6 +137,7 @@ Task<Result<std::string>> Admin::create_table_with_defaults(model::TablePath pat
   }
   proto::CreateTableRequest request = create_table_request(path, descriptor, if_exists);
   request.set_with_defaults(true);
+  if (!worker_.empty()) request.set_strom_worker(worker_);
   co_return co_await send_create_table(connection_, std::move(request), deadline);
 }
 

@@ -91,7 +91,7 @@ model::TableDescriptor target_descriptor(const Worker& worker, model::Schema sch
 async::Task<Result<model::TableInfo>> create_target(Worker& worker, std::string table,
                                                     model::TableDescriptor descriptor) {
   const model::Pipeline& pipeline = worker.pipeline();
-  client::Admin admin(worker.connection());
+  client::Admin admin = worker.admin();
   STROM_CO_TRY(
       co_await admin.create_database(pipeline.database, {}, client::IfExists::kIgnore, worker.deadline()));
   STROM_CO_TRY(co_await admin.create_table_with_defaults({pipeline.database, table}, std::move(descriptor),

@@ -39,7 +39,7 @@ class Worker {
   bool can_repair() const { return job_.can_repair; }
   const Options& options() const { return options_; }  // strom.ingest.* and strom.registry.*
   client::Connection& connection() const { return connection_; }
-  // Its alters fail once this worker is replaced. `mirror` is as in client::Admin.
+  // Its creations and alters of tables fail once this worker is replaced. `mirror` is as in client::Admin.
   client::Admin admin(uint64_t mirror = 0) const { return {connection_, mirror, job_.worker}; }
   LakeAccess& lake() const { return lake_; }
   async::EventLoop& loop() const { return connection_.loop(); }

@@ -28,7 +28,7 @@ const model::Schema& letter_schema() {
 
 // The pipeline's table options are left out, since they may need its columns or a primary key.
 Task<Status> create_letter_table(Worker& worker, std::string table) {
-  client::Admin admin(worker.connection());
+  client::Admin admin = worker.admin();
   const std::string& database = worker.pipeline().database;
   STROM_CO_TRY(co_await admin.create_database(database, {}, client::IfExists::kIgnore, worker.deadline()));
   const model::TableDescriptor descriptor{.schema = letter_schema(),

@@ -44,7 +44,7 @@ async::Task<Result<std::optional<model::TableInfo>>> find_mirror_target(Worker& 
 
 async::Task<Result<model::TableInfo>> create_mirror_target(Worker& worker, model::TablePath path,
                                                            model::TableDescriptor descriptor) {
-  client::Admin admin(worker.connection());
+  client::Admin admin = worker.admin();
   descriptor.properties.set(model::kMirrorKey, own_mark(worker).to_string());
   STROM_CO_TRY(
       co_await admin.create_database(path.database, {}, client::IfExists::kIgnore, worker.deadline()));

@@ -1,10 +1,10 @@
 // ALTER_TABLE: the options or the columns of a table. STROM_PURGE_ROWS: the time of its latest purge.
 #include "base/contains.h"
-#include "coordinator/ingest/pipelines.h"
 #include "rpc/proto/table.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/column_changes.h"
 #include "server/convert/names.h"
+#include "server/coordinator/ingest_worker.h"
 #include "server/coordinator/submit.h"
 #include "server/core/handlers.h"
 
@@ -49,21 +49,11 @@ Result<coordinator::AlterTable> alteration(const proto::AlterTableRequest& reque
   return event;
 }
 
-// A worker whose process was suspended could otherwise drop a column that its successor has added.
-Task<Status> check_ingest_worker(Home& home, std::string worker) {
-  const auto pipelines = home.pipelines;
-  if (pipelines == nullptr) co_return no_coordinator();
-  if (pipelines->has_worker(worker)) co_return Status();
-  co_return make_error(ErrorCode::kInvalidUpdateVersion, "the coordinator has replaced worker {:.200}",
-                       worker);
-}
-
 Task<Result<proto::AlterTableResponse>> alter(Services& services, std::string client,
                                               proto::AlterTableRequest request) {
   auto event = STROM_CO_TRY(alteration(request));
   if (request.has_strom_worker())
-    STROM_CO_TRY(co_await services.home(
-        [name = request.strom_worker()](Home& home) { return check_ingest_worker(home, name); }));
+    STROM_CO_TRY(co_await check_ingest_worker(services, request.strom_worker()));
   if (!event.set.empty() || !event.reset.empty() || !event.columns.empty() || event.rescale) {
     STROM_CO_TRY(co_await submit(services, std::move(event), std::move(client)));
     ++*services.facts().table_changes;  // The response may overtake UPDATE_METADATA.

@@ -7,6 +7,7 @@
 #include "rpc/proto/table.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
+#include "server/coordinator/ingest_worker.h"
 #include "server/coordinator/submit.h"
 #include "server/core/handlers.h"
 
@@ -43,6 +44,8 @@ async::Task<Result<proto::CreateTableResponse>> create(Services& services, std::
       request.with_defaults() || event.descriptor.custom_properties.contains(model::kLakeReadyKey);
   event.descriptor.custom_properties.erase(model::kLakeReadyKey);
   event.assignment = chosen_replicas(request.assignment());
+  if (request.has_strom_worker())
+    STROM_CO_TRY(co_await check_ingest_worker(services, request.strom_worker()));
   auto describe = [path = event.path](Home& home) { return describe_created_table(home, path); };
   STROM_CO_TRY(co_await submit(services, std::move(event), std::move(client)));
   const auto response = co_await services.home(std::move(describe));
