@@ -5,10 +5,13 @@
 #include "async/backoff.h"
 #include "base/logging.h"
 #include "coordinator/lake/rules.h"
+#include "coordinator/read_nodes.h"
 #include "model/kv_snapshot.h"
 #include "model/lake_lineage.h"
+#include "model/node_paths.h"
 #include "server/backup/restore_new_cluster.h"
 #include "server/backup/restore_salvage.h"
+#include "server/metadata/metadata_reader.h"
 
 namespace strom::server::backup {
 
@@ -98,6 +101,26 @@ Task<Status> mark_tables(fs::FileSystem& files, async::TaskScope& scope,
 
 bool counts_rows(const model::TableOptions& options) {
   return !options.kv_ttl && options.changelog_image != model::ChangelogImage::kWal;
+}
+
+Task<Result<bool>> awaits_salvage_check(Home& home, const model::TableInfo& table,
+                                        const model::LakeTableNode& node) {
+  if (!node.may_lack_losses || !table.has_primary_key()) co_return false;
+  if (const auto known = home.restored_tables.find(table.table_id); known != home.restored_tables.end())
+    co_return known->second;
+  // A restore gives every bucket a loss epoch, so the first bucket of the oldest partition stands for all.
+  model::TableBucket first{table.table_id, std::nullopt, model::BucketId(0)};
+  if (table.is_partitioned()) {
+    const auto partitions = STROM_CO_TRY(co_await read_partitions(home.metastore, home.loop, table.path));
+    for (const auto& [name, partition] : partitions)
+      first.partition = std::min(first.partition.value_or(partition.partition_id), partition.partition_id);
+  }
+  const std::string text =
+      STROM_CO_TRY(co_await coordinator::read_node(home.metastore, model::node_paths::leader_and_isr(first)));
+  if (text.empty()) co_return false;
+  const bool is_restored = STROM_CO_TRY(model::LeaderAndIsr::parse_json(text)).loss_epoch.value >= 0;
+  home.restored_tables[table.table_id] = is_restored;
+  co_return is_restored;
 }
 
 Task<void> mark_old_salvages(fs::FileSystem& files, coordinator::Coordinator& coordinator,

@@ -4,11 +4,16 @@
 
 #include "coordinator/coordinator.h"
 #include "fs/file_system.h"
+#include "server/core/context.h"
 
 namespace strom::server::backup {
 
 // Whether the table's KV snapshots have a row count, unless it was salvaged.
 bool counts_rows(const model::TableOptions& options);
+// Like coordinator::awaits_salvage_check(), for a process without the coordinator's state. It reads the
+// metadata store once per table.
+async::Task<Result<bool>> awaits_salvage_check(Home& home, const model::TableInfo& table,
+                                               const model::LakeTableNode& node);
 // Runs until `scope` stops.
 async::Task<void> mark_old_salvages(fs::FileSystem& files, coordinator::Coordinator& coordinator,
                                     async::TaskScope& scope);

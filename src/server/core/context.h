@@ -101,6 +101,7 @@ struct Home {
   Readiness* readiness = nullptr;                                    // null on a standalone server
   std::map<std::string_view, std::pair<int64_t, int64_t>> spare_ids = {};  // see keep_spare_ids()
   LastLakeRegistrations lake_registrations = {};
+  std::map<model::TableId, bool> restored_tables = {};  // see backup::awaits_salvage_check()
   bool writes_spool = false;
   // These belong to a tablet server. All but the first are null during startup.
   const log::DataDirectories* directories = nullptr;

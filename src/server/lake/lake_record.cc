@@ -3,6 +3,7 @@
 #include "coordinator/lake/snapshot_reader.h"
 #include "rpc/proto/lake_record.pb.h"
 #include "rpc/typed.h"
+#include "server/backup/old_salvage.h"
 #include "server/convert/names.h"
 #include "server/core/handlers.h"
 #include "server/lake/lake_removal.h"
@@ -32,6 +33,8 @@ Task<Result<proto::LakeRecordResponse>> read_lake_record(Home& home, fs::FileSys
   coordinator::LakeSnapshotQuery query{.readable = request.readable()};
   if (request.node_only()) query.id = INT64_MIN;  // No snapshot has this ID, so no offsets file is read.
   const auto read = STROM_CO_TRY(co_await files.read_registration(home.metastore, query));
+  if (!response.has_losses())
+    is_unchecked = STROM_CO_TRY(co_await backup::awaits_salvage_check(home, *table, read.node));
   response.set_table_id(table->table_id.value);
   response.set_owner(model::lake_owner(cluster, table->table_id, table->created));
   response.set_node((is_unchecked ? coordinator::after_salvage_check(read.node, true) : read.node).to_json());
