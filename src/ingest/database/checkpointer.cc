@@ -83,6 +83,7 @@ async::Task<Status> Checkpointer::write(std::string renewed) {
   // An unchanged checkpoint is not sent. If it has no position either, nothing else keeps a replaced worker
   // from releasing log that the tables of its successor need.
   if (positions.empty() && reached > saved_reached_ && worker_.checkpoint().version == version) {
+    if (worker_.stopping()) co_return Status();
     if (!(co_await worker_.check_current()).ok()) co_return Status();
   }
   // A backlog can take long to replay, so progress also ends an error.
