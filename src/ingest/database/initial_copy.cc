@@ -131,8 +131,12 @@ async::Task<Status> InitialCopy::recreate_log(Table& table) {
   const bool is_other = old && state.buckets && old->table_id != state.buckets->table;
   if (old && !is_other) {
     const SourceTable typed = with_pinned_types(table.described, state.columns.links, old->schema);
-    model::Schema schema = STROM_CO_TRY(target_schema(typed, worker_.rules()));
-    STROM_CO_TRY(co_await recreate_target(worker_, *std::move(old), std::move(schema)));
+    const model::Schema schema = STROM_CO_TRY(target_schema(typed, worker_.rules()));
+    model::TableDescriptor successor = STROM_CO_TRY(successor_of(worker_, *old, schema));
+    state.successor = successor.to_json();
+    STROM_CO_TRY(co_await checkpointer_.store());
+    if (!table.active()) co_return Status();
+    STROM_CO_TRY(co_await recreate_target(worker_, *std::move(old), std::move(successor)));
   }
   tables_.apply(table, event::Restarted{!is_other});
   co_return Status();

@@ -90,6 +90,7 @@ class Transition {
     state_.phase = repairs ? Phase::kCopied : Phase::kEmptying;
     state_.id = started.table.id;
     state_.marker = started.table.marker;
+    state_.successor.clear();
     state_.position = state_.consistent_at = started.position;
     state_.count = repairs ? started.era + 1 : started.era;
     follow_state();

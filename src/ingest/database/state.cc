@@ -90,6 +90,7 @@ void add_repair_members(const TableState& table, model::Json& json) {
   for (const auto& [name, number] : kTableNumbers) {
     if (table.*number != 0) json[name] = table.*number;
   }
+  if (!table.successor.empty()) json["successor"] = table.successor;
   if (table.last_pass) json["pass"] = findings_json(*table.last_pass);
   if (table.last_verify) json["verify"] = findings_json(*table.last_verify);
 }
@@ -102,6 +103,7 @@ Status parse_repair_members(const model::Json& json, const model::JsonObject& ob
   for (const auto& [name, number] : kTableNumbers) {
     if (json.contains(name)) table.*number = STROM_TRY(object.int64(name));
   }
+  table.successor = STROM_TRY(object.optional_text("successor")).value_or("");
   if (json.contains("pass")) table.last_pass = STROM_TRY(parse_findings(json["pass"]));
   if (json.contains("verify")) table.last_verify = STROM_TRY(parse_findings(json["verify"]));
   return {};
@@ -251,7 +253,8 @@ TableState TableState::restarted() const {
           .columns = columns,
           .count = count,
           .repaired_rows = repaired_rows,
-          .last_verify = last_verify};
+          .last_verify = last_verify,
+          .successor = successor};
 }
 
 TableState TableState::interrupted(const Doubt& doubt) const {

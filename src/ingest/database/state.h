@@ -50,6 +50,9 @@ struct TableState {
   // A log table got its columns from this ID on after it last had all the source's rows.
   int64_t first_new_column = 0;
   bool earlier_form = false;  // Earlier rows lack their values in those columns, which no pass compares.
+  // The table descriptor, as JSON, of the log table that replaces a dropped one. It is stored before the
+  // drop.
+  std::string successor = {};
 
   // Whether the source must keep its log from `position` on.
   bool needs_log() const { return phase != Phase::kNew && broken.empty(); }

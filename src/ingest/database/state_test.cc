@@ -22,7 +22,8 @@ TEST(DatabaseState, SurvivesItsDocument) {
       .last_key = {"", std::string("\xff\0", 2)},
       .copied_rows = 4,
       .consistent_at = 5,
-      .buckets = client::TablePositions{model::TableId(6), {{.log_end = model::Offset(8)}}}};
+      .buckets = client::TablePositions{model::TableId(6), {{.log_end = model::Offset(8)}}},
+      .successor = R"({"version":1})"};
   const State state{"source", {table, TableState{}}};
   EXPECT_EQ(State::parse_json(state.to_json()).value(), state);
   EXPECT_EQ(State::parse_json(R"({"version":3,"source":"","tables":[]})").code(), ErrorCode::kInvalidConfig);

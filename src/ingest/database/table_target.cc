@@ -70,14 +70,19 @@ Status check_usable_target(const model::TableInfo& target, const SourceTable& ta
   return {};
 }
 
-async::Task<Result<model::TableInfo>> recreate_target(Worker& worker, model::TableInfo old,
-                                                      model::Schema schema) {
-  model::TableDescriptor table = STROM_CO_TRY(new_target(worker, schema, 0));
+Result<model::TableDescriptor> successor_of(const Worker& worker, const model::TableInfo& old,
+                                            const model::Schema& schema) {
+  model::TableDescriptor table = STROM_TRY(new_target(worker, schema, 0));
   table.comment = old.comment;
   table.properties = old.properties;
   table.custom_properties = old.custom_properties;
   // The server reports its catalog among the properties.
   erase_prefixes(table.properties, {"table.datalake.paimon.", "table.datalake.iceberg."});
+  return table;
+}
+
+async::Task<Result<model::TableInfo>> recreate_target(Worker& worker, model::TableInfo old,
+                                                      model::TableDescriptor table) {
   // Each step follows an unchanged checkpoint. The coordinator refuses that if the worker was replaced, or if
   // the cluster may not release remote files (coordinator/release_guard.h).
   STROM_CO_TRY(co_await worker.store(worker.checkpoint()));

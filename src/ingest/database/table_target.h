@@ -16,8 +16,11 @@ Result<model::TableDescriptor> new_target(const Worker& worker, const model::Sch
 std::optional<int32_t> buckets_for_size(const Worker& worker, int64_t estimated_rows);
 // Checks that an existing table can be the target, once its columns are altered. Fails with kTableBroken.
 Status check_usable_target(const model::TableInfo& target, const SourceTable& table, bool allows_narrow_key);
-// Keeps a log table and its lake table as a dropped table, and creates an empty one with the same properties.
+// Returns a log table with these columns, and with the comment and properties of `old`.
+Result<model::TableDescriptor> successor_of(const Worker& worker, const model::TableInfo& old,
+                                            const model::Schema& schema);
+// Keeps a log table and its lake table as a dropped table, and creates `table` under its name.
 async::Task<Result<model::TableInfo>> recreate_target(Worker& worker, model::TableInfo old,
-                                                      model::Schema schema);
+                                                      model::TableDescriptor table);
 
 }  // namespace strom::ingest::database

@@ -74,6 +74,29 @@ class DatabaseScenario {
     return database_.slot - before;
   }
 
+  // The worker dies between the drop and the creation of a log table. Returns the property that a user had
+  // given the old table, or nothing for a source whose truncation recreates no table.
+  std::optional<std::string> property_after_half_a_recreation(bool resyncs) {
+    const model::TablePath path{"mirror", DatabaseWorkload::kAppendOnlyTable};
+    if (!database_.tables.contains(path.table)) return std::nullopt;
+    create_pipeline();
+    if (is_strict_) return std::nullopt;
+    workload_.settle();
+    EXPECT_TRUE(pipes_.sync().ok());
+    client::Admin admin(pipes_.connection());
+    EXPECT_TRUE(pipes_.run(admin.alter_table(path, {{"team", "sales"}}, pipes_.until())).ok());
+    workload_.truncate(database_.tables.at(path.table));
+    workload_.settle();
+    EXPECT_TRUE(world_.run_until([&] { return !pipes_.has_table(path); }, 10min));
+    pipes_.children().kill_newest_worker();
+    if (resyncs) pipes_.order(PipelineAction::kResync, {path.table}).value();
+    EXPECT_TRUE(pipes_.sync().ok());
+    check_tables();
+    EXPECT_EQ(pipes_.violation(), "");
+    const model::TableInfo table = pipes_.run(admin.table(path, pipes_.until())).value();
+    return table.custom_properties.contains("team") ? *table.custom_properties.find("team") : "";
+  }
+
   async::Instant now() const { return world_.now(); }
   int64_t stopped_tables() const { return stopped_tables_; }
   int64_t repaired_rows() { return pipes_.status().total(&model::IngestTableReport::repaired_rows); }
@@ -353,6 +376,18 @@ TEST(DatabaseMirrorSimulation, OnlyTheCurrentWorkerCreatesASlot) {
       ASSERT_EQ(DatabaseScenario(seed).slots_beside_an_isolated_worker(renews).value_or(1), 1)
           << run_again(seed);
   }
+}
+
+TEST(DatabaseMirrorSimulation, ARecreatedLogTableKeepsItsPropertiesIfTheWorkerDies) {
+  int64_t recreations = 0;
+  for (const uint64_t seed : seeds(12, 200)) {
+    for (const bool resyncs : {false, true}) {
+      const auto property = DatabaseScenario(seed).property_after_half_a_recreation(resyncs);
+      ASSERT_EQ(property.value_or("sales"), "sales") << run_again(seed);
+      recreations += property ? 1 : 0;
+    }
+  }
+  EXPECT_TRUE(recreations > 0 || !many_seeds());
 }
 
 std::string first_violation(PlantedFault planted) {

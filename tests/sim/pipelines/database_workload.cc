@@ -136,6 +136,13 @@ void DatabaseWorkload::swap(ModelTable& table) {
   ++replaced_tables_;
 }
 
+void DatabaseWorkload::truncate(ModelTable& table) {
+  pasts_[table.definition->name.table].lost_anchors = true;
+  table.rows.clear();
+  database_.log_doubt(table, {Doubt::Kind::kTruncated, "the source table was truncated"});
+  insert_anchors(table);
+}
+
 void DatabaseWorkload::change_table() {
   ModelTable* table = pick();
   if (table == nullptr) return;
@@ -144,12 +151,7 @@ void DatabaseWorkload::change_table() {
   log_info("source", "changing table={} kind={} position={}", name, kind, database_.end);
   if (kind < 3) return change_unlogged(*table);
   if (kind < 6) return alter_columns(*table);
-  if (kind == 6) {
-    pasts_[name].lost_anchors = true;
-    table->rows.clear();
-    database_.log_doubt(*table, {Doubt::Kind::kTruncated, "the source table was truncated"});
-    return insert_anchors(*table);
-  }
+  if (kind == 6) return truncate(*table);
   if (kind == 7) return swap(*table);
   if (kind == 8 && name != "orders") {
     if (!database_.is_postgres()) database_.log_doubt(*table, {Doubt::Kind::kSwapped, "it was dropped"});

@@ -26,6 +26,7 @@ class DatabaseWorkload {
   void write_rows();
   // Changes rows without logging them, or alters, truncates, swaps, drops or creates a table.
   void change_table();
+  void truncate(ModelTable& table);
   // Restarts the source, fails over, or loses the log.
   void disturb_server();
   // Removes all rows of a keyed table without logging that, and leaves the table alone until refill().
