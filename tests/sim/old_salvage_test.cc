@@ -34,15 +34,17 @@ class UncheckedTable : public ::testing::TestWithParam<bool> {
     model::SchemaBuilder schema;
     schema.column("id", model::DataType::big_int()).column("part", model::DataType::big_int());
     model::TableDescriptor descriptor{.schema = schema.primary_key({"id", "part"}).build().value()};
+    descriptor.distribution = model::Distribution{.bucket_count = 2};
     if (GetParam()) descriptor.partition_keys = {"part"};
     client::Admin admin(*connection_);
     await(admin.create_table(path, descriptor, client::IfExists::kFail, until())).value();
     const model::TableInfo table = await(admin.table(path, until())).value();
-    model::TableBucket bucket{table.table_id, std::nullopt, model::BucketId(0)};
+    model::TableBucket bucket{table.table_id, std::nullopt, model::BucketId(1)};
     if (GetParam()) {
       await(admin.create_partition(path, {{{"part", "2"}}}, client::IfExists::kFail, until())).value();
-      bucket.partition = await(admin.list_partitions(path, {}, until())).value().front().id;
       await(admin.create_partition(path, {{{"part", "1"}}}, client::IfExists::kFail, until())).value();
+      const auto partitions = await(admin.list_partitions(path, {}, until())).value();
+      bucket.partition = std::ranges::max(partitions, {}, &client::PartitionInfo::id).id;
     }
     world_.run_for(1s);
     const model::LakeTableNode lake{.snapshots = {{4, "a", "a"}}, .may_lack_losses = true};

@@ -20,7 +20,7 @@ bool has_deletion_vectors(const TableState& table);
 int64_t lake_losses(const TableState& table);
 // Whether release 0.4 may have restored the table from a damaged copy, and no check has told yet.
 bool awaits_salvage_check(const TableState& table);
-// Returns the node after that check. Until then, the coordinator serves that of a salvaged table.
+// Returns the node after that check. Until then, every server serves that of a salvaged table.
 model::LakeTableNode after_salvage_check(model::LakeTableNode node, bool is_salvaged);
 // Returns the table's lake node with one more loss, which makes every round that has begun fail.
 model::LakeTableNode lake_node_after_loss(const TableState& table);

@@ -108,17 +108,23 @@ Task<Result<bool>> awaits_salvage_check(Home& home, const model::TableInfo& tabl
   if (!node.may_lack_losses || !table.has_primary_key()) co_return false;
   if (const auto known = home.restored_tables.find(table.table_id); known != home.restored_tables.end())
     co_return known->second;
-  // A restore gives every bucket a loss epoch, so the first bucket of the oldest partition stands for all.
-  model::TableBucket first{table.table_id, std::nullopt, model::BucketId(0)};
+  std::vector<std::string> paths;
+  const auto add_buckets = [&](std::optional<model::PartitionId> partition, int32_t count) {
+    for (int32_t i = 0; i < count; ++i)
+      paths.push_back(model::node_paths::leader_and_isr({table.table_id, partition, model::BucketId(i)}));
+  };
   if (table.is_partitioned()) {
     const auto partitions = STROM_CO_TRY(co_await read_partitions(home.metastore, home.loop, table.path));
-    for (const auto& [name, partition] : partitions)
-      first.partition = std::min(first.partition.value_or(partition.partition_id), partition.partition_id);
+    for (const auto& [name, one] : partitions) add_buckets(one.partition_id, table.bucket_count_of(one));
+  } else {
+    add_buckets(std::nullopt, table.bucket_count);
   }
-  const std::string text =
-      STROM_CO_TRY(co_await coordinator::read_node(home.metastore, model::node_paths::leader_and_isr(first)));
-  if (text.empty()) co_return false;
-  const bool is_restored = STROM_CO_TRY(model::LeaderAndIsr::parse_json(text)).loss_epoch.value >= 0;
+  const auto texts = STROM_CO_TRY(co_await coordinator::read_nodes(home.metastore, home.loop, paths));
+  bool is_restored = false;
+  for (const std::string& text : texts) {
+    if (!text.empty())
+      is_restored |= STROM_CO_TRY(model::LeaderAndIsr::parse_json(text)).loss_epoch.value >= 0;
+  }
   home.restored_tables[table.table_id] = is_restored;
   co_return is_restored;
 }

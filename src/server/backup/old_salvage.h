@@ -1,5 +1,5 @@
 // Release 0.4 restores a damaged copy without noting that a lake may have the changes which the KV store has
-// lost. This migration adds that note to the lake nodes. Lives on: the home shard, for one term.
+// lost. This migration adds that note to the lake nodes. Lives on: the home shard.
 #pragma once
 
 #include "coordinator/coordinator.h"
@@ -14,7 +14,7 @@ bool counts_rows(const model::TableOptions& options);
 // metadata store once per table.
 async::Task<Result<bool>> awaits_salvage_check(Home& home, const model::TableInfo& table,
                                                const model::LakeTableNode& node);
-// Runs until `scope` stops.
+// Runs on the active coordinator until `scope` stops.
 async::Task<void> mark_old_salvages(fs::FileSystem& files, coordinator::Coordinator& coordinator,
                                     async::TaskScope& scope);
 
