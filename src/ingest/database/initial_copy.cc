@@ -90,7 +90,13 @@ async::Task<Status> InitialCopy::start_table(Table& table) {
     STROM_CO_TRY(co_await checkpointer_.join());
     co_await table.mirror.close();
   }
-  co_return tables_.absorb(table, co_await start_target(table, (*start)->position));
+  const Status started = co_await start_target(table, (*start)->position);
+  // The stored properties may be the cause, and no remedy could change them.
+  if (!started.ok() && stops_table(started.code()) && !std::exchange(table.state.successor, {}).empty()) {
+    log_warn("ingest", "discarded the stored properties of a recreated table pipeline={} table={}",
+             worker_.pipeline().name, table.state.target);
+  }
+  co_return tables_.absorb(table, started);
 }
 
 async::Task<Status> InitialCopy::start_target(Table& table, LogPosition position) {

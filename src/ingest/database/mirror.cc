@@ -20,8 +20,11 @@ model::SourcePosition Mirror::initial_count() const {
 async::Task<Result<model::SourcePosition>> Mirror::create(TableState state, SourceTable table) {
   const model::Schema columns = STROM_CO_TRY(target_schema(table, worker_.rules()));
   model::TableDescriptor wanted = STROM_CO_TRY(new_target(worker_, columns, table.estimated_rows));
-  if (table.append_only && !state.successor.empty())
+  if (table.append_only && !state.successor.empty()) {
+    model::Schema current = std::move(wanted.schema);  // The source may have changed since.
     wanted = STROM_CO_TRY(model::parse_stored_descriptor(state.successor));
+    wanted.schema = std::move(current);
+  }
   std::optional<model::TableInfo> target = STROM_CO_TRY(co_await find_target(worker_, state.target));
   if (!target) target = STROM_CO_TRY(co_await create_target(worker_, state.target, wanted));
   if (const Status usable = check_usable_target(*target, table, state.replace && worker_.rules().auto_repair);

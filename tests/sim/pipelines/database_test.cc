@@ -77,24 +77,25 @@ class DatabaseScenario {
   // The worker dies between the drop and the creation of a log table. Returns the property that a user had
   // given the old table, or nothing for a source whose truncation recreates no table.
   std::optional<std::string> property_after_half_a_recreation(bool resyncs) {
-    const model::TablePath path{"mirror", DatabaseWorkload::kAppendOnlyTable};
-    if (!database_.tables.contains(path.table)) return std::nullopt;
-    create_pipeline();
-    if (is_strict_) return std::nullopt;
-    workload_.settle();
-    EXPECT_TRUE(pipes_.sync().ok());
-    client::Admin admin(pipes_.connection());
-    EXPECT_TRUE(pipes_.run(admin.alter_table(path, {{"team", "sales"}}, pipes_.until())).ok());
-    workload_.truncate(database_.tables.at(path.table));
-    workload_.settle();
-    EXPECT_TRUE(world_.run_until([&] { return !pipes_.has_table(path); }, 10min));
+    if (!truncate_log_with({"team", "sales"})) return std::nullopt;
+    EXPECT_TRUE(world_.run_until([&] { return !pipes_.has_table(log_table_); }, 10min));
     pipes_.children().kill_newest_worker();
-    if (resyncs) pipes_.order(PipelineAction::kResync, {path.table}).value();
-    EXPECT_TRUE(pipes_.sync().ok());
-    check_tables();
-    EXPECT_EQ(pipes_.violation(), "");
-    const model::TableInfo table = pipes_.run(admin.table(path, pipes_.until())).value();
+    if (resyncs) pipes_.order(PipelineAction::kResync, {log_table_.table}).value();
+    expect_equal_tables();
+    client::Admin admin(pipes_.connection());
+    const model::TableInfo table = pipes_.run(admin.table(log_table_, pipes_.until())).value();
     return table.custom_properties.contains("team") ? *table.custom_properties.find("team") : "";
+  }
+
+  // A TTL makes the recreated log table unusable, and its error advises a drop.
+  void follow_the_remedy_for_an_inherited_ttl() {
+    if (!truncate_log_with({"table.log.ttl", "30d"})) return;
+    const Status stopped = pipes_.sync();
+    ASSERT_FALSE(stopped.ok());
+    client::Admin admin(pipes_.connection());
+    pipes_.run(admin.drop_table(log_table_, client::IfMissing::kFail, pipes_.until())).value();
+    pipes_.order(PipelineAction::kResume).value();
+    expect_equal_tables();
   }
 
   async::Instant now() const { return world_.now(); }
@@ -134,6 +135,25 @@ class DatabaseScenario {
     if (verifies_itself_) pipeline.settings.set("verify-every", "3s");
     const auto created = pipes_.change({.pipeline = std::move(pipeline)});
     STROM_CHECK(created.ok(), "{}; seed {}", created.error().message, world_.seed());
+  }
+
+  bool truncate_log_with(client::PropertyChange property) {
+    if (!database_.tables.contains(log_table_.table)) return false;
+    create_pipeline();
+    if (is_strict_) return false;
+    workload_.settle();
+    EXPECT_TRUE(pipes_.sync().ok());
+    client::Admin admin(pipes_.connection());
+    pipes_.run(admin.alter_table(log_table_, {std::move(property)}, pipes_.until())).value();
+    workload_.truncate(database_.tables.at(log_table_.table));
+    workload_.settle();
+    return true;
+  }
+
+  void expect_equal_tables() {
+    EXPECT_TRUE(pipes_.sync().ok());
+    check_tables();
+    EXPECT_EQ(pipes_.violation(), "");
   }
 
   void step() {
@@ -328,6 +348,7 @@ class DatabaseScenario {
     }
   }
 
+  const model::TablePath log_table_{"mirror", DatabaseWorkload::kAppendOnlyTable};
   const PlantedFault planted_;
   async::SimWorld world_;
   ModelDatabase database_;
@@ -388,6 +409,13 @@ TEST(DatabaseMirrorSimulation, ARecreatedLogTableKeepsItsPropertiesIfTheWorkerDi
     }
   }
   EXPECT_TRUE(recreations > 0 || !many_seeds());
+}
+
+TEST(DatabaseMirrorSimulation, DroppingARecreatedLogTableDiscardsItsProperties) {
+  for (const uint64_t seed : seeds(12, 200)) {
+    SCOPED_TRACE(run_again(seed));
+    DatabaseScenario(seed).follow_the_remedy_for_an_inherited_ttl();
+  }
 }
 
 std::string first_violation(PlantedFault planted) {
