@@ -181,7 +181,7 @@ Task<Status> LogOpener::repair() {
   if (!leads()) {
     // While the coordinator counts on this copy, or nobody leads, it may be the best one left.
     const bool counted = contains(state.isr, request_.server) || contains(state.eligible, request_.server);
-    if (counted || state.leader == model::kNoServer) co_return refusal;
+    if (counted || state.leader == model::kNoServer || !request_.is_metadata_current) co_return refusal;
     // INV-13: the coordinator retries in a new epoch, in which the leader has forgotten the old position.
     if (request_.claimed_end) {
       co_return make_error(ErrorCode::kIneligibleReplica,

@@ -38,7 +38,8 @@ class LogOpener {
     // This process has followed in the order's leader epoch, so the leader may credit it with this offset.
     std::optional<model::Offset> claimed_end = std::nullopt;
     remote::LogStore* remote_logs = nullptr;
-    LakeSource* lake = nullptr;  // It also commits the KV snapshots that replace a log.
+    LakeSource* lake = nullptr;       // It also commits the KV snapshots that replace a log.
+    bool is_metadata_current = true;  // See ReplicaSet::Config::check_metadata.
   };
   // Both outlive it.
   LogOpener(log::DataDirectories& directories, const kv::TabletSurroundings& states, Request request);

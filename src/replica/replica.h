@@ -124,6 +124,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
     const Inventory* inventory = nullptr;    // may be null
     LakeSource* lake = nullptr;              // may be null
     SettleTransactions settle_transactions = nullptr;
+    std::function<Status()> check_metadata = [] { return Status(); };  // See ReplicaSet::Config.
   };
   // `high_watermark` is what the checkpoint says; it is bounded by the log's end.
   Replica(async::EventLoop& loop, Config config, model::PhysicalTablePath path, std::unique_ptr<log::Log> log,

@@ -15,6 +15,12 @@ using Kind = MatchStep::Kind;
 
 namespace {
 
+void log_truncation(Replica& replica, const MatchStep& step) {
+  log_warn("replica", "truncating log to match the leader bucket={} table={} leader={} {}={} end={}",
+           replica.bucket(), replica.path(), replica.state().leader,
+           step.kind == Kind::kStartAnew ? "starts_anew_at" : "from", step.at, replica.log().end_offset());
+}
+
 // A follower's high watermark lags, so after a loss the rows past it may have been acknowledged too.
 Task<Status> discard_for_leader(Replica& replica, MatchStep step, std::string writers,
                                 const Inventory* inventory) {
@@ -132,15 +138,13 @@ Task<Result<bool>> Replica::match(CopyAnswer& answer) {
 }
 
 Task<Status> Replica::cut(MatchStep step, std::string writers) {
+  STROM_CO_TRY(config_.check_metadata());
   const bool all = step.kind == Kind::kStartAnew;
   STROM_CHECK(!trusts_watermark() || step.at >= high_watermark_,
               "INV-3: bucket {} would truncate at offset {}, below its high watermark {}", bucket(), step.at,
               high_watermark_);
   // A new replica of a mirrored topic loses nothing by beginning at the start offset.
-  if (mirror_.number() == 0 || log_->end_offset() > Offset(0)) {
-    log_warn("replica", "truncating log to match the leader bucket={} table={} leader={} {}={} end={}",
-             bucket(), path_, state_.leader, all ? "starts_anew_at" : "from", step.at, log_->end_offset());
-  }
+  if (mirror_.number() == 0 || log_->end_offset() > Offset(0)) log_truncation(*this, step);
   tiers_.invalidate();
   // After a loss the state may hold rows that are gone.
   if (!trusts_watermark()) STROM_CO_TRY(co_await close_state(false));

@@ -211,7 +211,8 @@ Task<Result<std::shared_ptr<Replica>>> ReplicaSet::open(const Leadership& order,
       .checks_transaction_numbers = config_.checks_transaction_numbers,
       .inventory = config_.inventory.get(),
       .lake = lake_,
-      .settle_transactions = config_.settle_transactions};
+      .settle_transactions = config_.settle_transactions,
+      .check_metadata = config_.check_metadata};
   auto replica = std::make_shared<Replica>(loop_, config, order.path, std::move(log), std::move(table),
                                            std::move(schemas), watermark);
   if (const auto updated = updated_tables_.find(order.bucket.table); updated != updated_tables_.end())
@@ -244,12 +245,8 @@ Task<Status> ReplicaSet::stop_one(ReplicaStop stop) {
   const TableBucket bucket = stop.bucket;
   STROM_CO_TRY(interrupt_recovery(stop));
   co_await begin(bucket);
-  Status done;
-  if (closed_) {
-    done = stopping();
-  } else {
-    done = co_await carry_out(std::move(stop));
-  }
+  Status done = closed_ ? Status(stopping()) : stop.delete_data ? config_.check_metadata() : Status();
+  if (done.ok()) done = co_await carry_out(std::move(stop));
   end(bucket);
   co_return done;
 }

@@ -79,6 +79,9 @@ class ReplicaSet {
     std::shared_ptr<Inventory> inventory = std::make_shared<Inventory>();
     std::function<async::Task<Status>()> persist_inventory = [] { return async::ready(Status()); };
     SettleTransactions settle_transactions = nullptr;
+    // Fails with kLogStorage while the metadata is known to be outdated. No rows are discarded meanwhile,
+    // since its leaders, drops and retention options may all have been replaced.
+    std::function<Status()> check_metadata = [] { return Status(); };
   };
   // All outlive the set.
   struct Surroundings {

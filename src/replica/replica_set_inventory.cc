@@ -24,7 +24,8 @@ Task<Result<std::unique_ptr<log::Log>>> ReplicaSet::open_log(const Leadership& o
                              .spec = log_spec(bucket),
                              .record = config_.inventory->find(bucket),
                              .remote_logs = remote_logs_,
-                             .lake = lake_};
+                             .lake = lake_,
+                             .is_metadata_current = config_.check_metadata().ok()};
   if (const auto known = incomplete_.find(bucket); known != incomplete_.end())
     request.damage = known->second.damage;
   const auto closed = closed_logs_.find(bucket);

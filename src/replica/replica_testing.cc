@@ -124,7 +124,8 @@ void ReplicaSite::open() {
                          .log = site.config,
                          .fetch = {.server = ServerId(0), .incarnation = site.directory->life().incarnation},
                          .failed = [this](ReplicaFailure failure) { failed.push_back(std::move(failure)); },
-                         .settle_transactions = settle_transactions});
+                         .settle_transactions = settle_transactions,
+                         .check_metadata = [this] { return metadata_check; }});
 }
 
 void ReplicaSite::close() {

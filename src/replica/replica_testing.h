@@ -110,6 +110,7 @@ class ReplicaSite {
   std::set<TableBucket> known;  // to the metadata
   ScriptedLeaders leaders;
   ScriptedKeeper isr;
+  Status metadata_check;
   bool state_is_full = false;  // of db.users
   std::unique_ptr<kv::Stores> stores;
   kv::testing::CountingIds ids;

@@ -63,7 +63,7 @@ void Replica::apply_topic_options() {
 
 Task<Status> Replica::expire_segments(model::Timestamp now, bool roll_active) {
   auto self = shared_from_this();
-  if (closed_) co_return Status();
+  if (closed_ || !config_.check_metadata().ok()) co_return Status();
   if (standby_ != nullptr) standby_->release(min_retain_);
   if (roll_active) expirable_end_ = high_watermark_;
   const log::SegmentInfo active = log_->segments().back();

@@ -52,6 +52,25 @@ TEST(TopicReplica, SizeLimitAndTtlApplyOnlyWithTheDeletePolicy) {
   EXPECT_EQ(replica->log().start_offset(), Offset(6));
 }
 
+TEST(TopicReplica, OutdatedMetadataNeitherExpiresNorDropsRecords) {
+  ReplicaSite site;
+  const auto replica = site.leader();
+  append_segments(site, *replica, 3);
+  delete_records_before(site, *replica, 4);
+  const auto drop = [&] {
+    return site.site.run(site.set->stop_replicas({{replica->bucket(), true, model::LeaderEpoch(0)}}));
+  };
+  site.metadata_check = make_error(ErrorCode::kLogStorage, "the metadata is outdated");
+  check_retention_after(site, *replica, 2 * replica->table().options.log_ttl.count());
+  EXPECT_EQ(drop().size(), 1U);
+  EXPECT_EQ(site.find(replica->bucket())->log().segments().size(), 3U);
+
+  site.metadata_check = {};
+  check_retention_after(site, *replica);
+  EXPECT_EQ(replica->log().start_offset(), Offset(4));
+  EXPECT_TRUE(drop().empty());
+}
+
 TEST(TopicReplica, RetentionWaitsForTheSlowestPipelineUnlessRecordsAreDeleted) {
   ReplicaSite site;
   const auto replica = site.leader();

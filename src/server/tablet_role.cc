@@ -132,6 +132,12 @@ void TabletRole::add_parts(Shard& shard, size_t index, model::ServerId server) {
   config.persist_inventory = [this, &shard] {
     return shard.services->home([this](Home&) { return inventory_->persist(kInventoryTimeout); });
   };
+  config.check_metadata = [&shard] {
+    WriteGate& gate = *shard.services->facts().write_gate;
+    const Status open = gate.is_closed() ? gate.admit() : Status();
+    if (open.ok()) return open;
+    return Status(make_error(ErrorCode::kLogStorage, "no rows are discarded while {}", open.error().message));
+  };
   shard.tablet = std::make_unique<TabletParts>(
       runtime_, index, shard,
       TabletParts::Storage{.directories = *directories_,

@@ -44,6 +44,15 @@ def fill_remote_storage(tables, remote):
     poll(lambda: set(find(remote, "log/**/*.manifest")) - manifests and find(remote, "kv/**/_METADATA"), "nothing was uploaded")
 
 
+def kill_and_restore(deployment):
+    deployment.kill()
+    sessions = [f"{DEFAULT_ROOT}/coordinators/active", *(f"{DEFAULT_ROOT}/tabletservers/ids/{number}" for number in range(3))]
+    poll(lambda: not any(map(deployment.store.exists, sessions)), "a session has not expired")
+    restore(deployment.coordinator)
+    deployment.start(0, 1, 2)
+    wait_until_green(deployment)
+
+
 @pytest.mark.parametrize("outage", [True, pytest.param(False, marks=pytest.mark.full)])
 def test_empty_store_loses_no_row(deployment, tmp_path, outage):
     """One server has missed the last rows, and another has lost its disk. Those two start first.
@@ -86,6 +95,10 @@ def test_old_copy_of_store(deployment, tmp_path, backup, cold_disks):
         shutil.copytree(tablet.directory / "data", tmp_path / f"cold-{number}")
     deployment.start(0, 1, 2)
     fill_remote_storage(tables, tmp_path / "remote")
+    if not cold_disks:  # The copy then takes every log for incomplete.
+        cold = [(number, path) for number in range(3) for path in find(tmp_path / f"cold-{number}", "**/orders-*/log-*/*.log")]
+        old = [deployment.tablets[n].directory / "data" / path.relative_to(tmp_path / f"cold-{n}") for n, path in cold]
+        poll(lambda: not any(path.exists() for path in old), "the old segments were not deleted")
     if cold_disks and not backup:  # nothing else would upload the active segments
         deployment.stop()
         deployment.configure(storage(tmp_path))
@@ -103,12 +116,29 @@ def test_old_copy_of_store(deployment, tmp_path, backup, cold_disks):
     if cold_disks and not backup:  # A leader tries to replace the manifest that the copy names.
         phrases = ("committed a repaired remote log", "older than remote storage")
         poll(lambda: any(phrase in one.text() for one in deployment.tablets.values() for phrase in phrases), "no repair")
-    deployment.kill()
-    sessions = [f"{DEFAULT_ROOT}/coordinators/active", *(f"{DEFAULT_ROOT}/tabletservers/ids/{number}" for number in range(3))]
-    poll(lambda: not any(map(deployment.store.exists, sessions)), "a session has not expired")
-    restore(deployment.coordinator)
+    kill_and_restore(deployment)
+    tables.check_and_continue()
+
+
+def test_an_old_copy_of_the_store_cannot_make_followers_truncate(deployment, tmp_path):
+    """The copy names a leader that has missed the last rows, and no follower has stored its high watermark."""
+    deployment.configure({**storage(tmp_path, backup=False), "log.replica.high-watermark.checkpoint-interval": "1h"})
+    deployment.start(0, 1, 2)
+    tables = Tables(deployment, *REPLICATED)
+    tables.fill()
+    deployment.stop()
+    shutil.copytree(deployment.store_files, tmp_path / "copy")
     deployment.start(0, 1, 2)
     wait_until_green(deployment)
+    deployment.tablets[2].stop()
+    tables.fill()
+    deployment.kill()
+    deployment.start_store(tmp_path / "copy")
+    deployment.start(0, 1, 2)
+    for number in (0, 1):
+        tablet = deployment.tablets[number]
+        tablet.wait_for(lambda tablet=tablet: re.search("truncating log|bucket is offline", tablet.text()), "was not ahead", 60)
+    kill_and_restore(deployment)
     tables.check_and_continue()
 
 
