@@ -15,7 +15,7 @@ from harness import find, poll
 from lake import create_lake_table, lake_options, sync
 from ports import free_port
 from registry_api import REGISTRY, Registry, record
-from restoring import BUSY, COLUMNS, ON_DEMAND, restore, rows, storage
+from restoring import BUSY, COLUMNS, ON_DEMAND, restore, rows, storage, unmounted
 from status_api import metric
 
 DELETE_PRODUCER_OFFSETS, DROP_LEASE = 1055, 1058
@@ -74,6 +74,20 @@ class Scene:
         server.stop()
         # A disowned server refuses writes, so the rows that cause a snapshot and a lake commit are written here.
         write_without_uploads(server, [("upsert", "orders", rows(0, 2)), ("append", "tiered", rows(1, 2))])
+        self.drop_during_an_outage()
+
+    def drop_during_an_outage(self):
+        """A disowned server deletes no replica, so only drops that have come that far reach the remote files."""
+        server, options = self.server, dict(self.server.options)
+        globs = (KINDS["dropped table"], KINDS["dropped partition"])
+        self.dropped = {path: path.read_bytes() for glob in globs for path in find(self.directory, glob)}
+        server.with_options(LOCAL_ONLY).start()
+        with unmounted(self.directory / "remote"):
+            strom(server, "table", "drop", "dropped", "--purge")
+            strom(server, "partition", "drop", "daily", "v=a")
+            poll(lambda: len(set(re.findall(r"garbage=(\S+)", server.text()))) >= len(globs), "a drop has not begun")
+            server.stop()
+        server.options = options
 
     def create_tables(self):
         keyed = ["--primary-key", "k"]
@@ -93,6 +107,9 @@ class Scene:
         return len(find(self.directory, KINDS["manifest"])) == 1
 
     def remember_files(self):
+        for path, content in self.dropped.items():  # The start that outdates the metadata may have deleted them.
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_bytes(content)
         for bucket, name in (("log/fluss/events-*/0", "orphan/file"), ("kv/fluss/idle-*/0", "shared/orphan")):
             orphan = find(self.directory / "remote", bucket)[0] / name
             orphan.parent.mkdir(exist_ok=True)
@@ -117,9 +134,7 @@ class Scene:
     def release_in_background(self):
         server = self.server
         strom(server, "table", "alter", "events", "--set", "table.log.ttl=1ms")
-        strom(server, "table", "drop", "dropped", "--purge")
         strom(server, "table", "drop", "diskless", "--purge")
-        strom(server, "partition", "drop", "daily", "v=a")
         with server.client() as client:
             client.call(DELETE_PRODUCER_OFFSETS, wire.text(1, "job"))
             client.call(DROP_LEASE, wire.text(1, "reader"))
