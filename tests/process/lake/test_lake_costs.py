@@ -85,7 +85,9 @@ def test_a_server_without_the_request_is_asked_for_each_partition(relay, tmp_pat
     relay.take()
     assert sql.values(relay, "FROM t ORDER BY ALL") == [(0, 0), (0, 1), (0, 2), (1, 1)]
     counts = relay.take()
-    assert (counts[LIST_TABLE_OFFSETS], counts[wire.LIST_OFFSETS]) == (0, 6)
+    assert counts[LIST_TABLE_OFFSETS] == 0
+    # A scan that takes over 50 ms also checks for a loss, after the tail's only batch and at its end.
+    assert counts[wire.LIST_OFFSETS] - 6 in (0, 1, 2)
 
 
 def test_a_worker_follows_a_recreated_partition(relay, tmp_path):
