@@ -55,6 +55,7 @@ Task<uint64_t> evict_oldest(TabletShard& shard, TableBucket bucket, uint64_t wan
   if (!replica.tiers().activity().failing) (void)co_await replica.tiers().verify_copies(retention());
   const auto current = shard.replicas.find(bucket);
   if (!current.ok() || *current != *found) co_return 0;
+  if (shard.write_gate != nullptr && shard.write_gate->is_closed()) co_return 0;
   (void)co_await replica.tiers().delete_local_segments(retention());
   uint64_t freed = 0;
   for (const log::SegmentInfo& segment : segments)
