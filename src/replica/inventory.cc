@@ -44,6 +44,32 @@ std::map<TableBucket, LogRecord> Inventory::all() const {
 void Inventory::load(const InventoryPage& page) {
   const std::lock_guard lock(mutex_);
   for (const auto& [bucket, record] : page.records) pages_[page_of(bucket)].content.records[bucket] = record;
+  int64_t& count = pages_[kCountPage].content.isr_changes;
+  count = std::max(count, page.isr_changes);
+}
+
+bool Inventory::compare_isr_changes(int64_t committed) {
+  const auto records = all();
+  const std::lock_guard lock(mutex_);
+  if (committed <= pages_[kCountPage].content.isr_changes) return false;
+  pages_[kCountPage].content.isr_changes = committed;
+  pages_[kCountPage].version = ++version_;
+  for (auto [bucket, record] : records) {
+    record.doubtful_end = model::Offset(INT64_MAX - 1);  // confirm() finds the end.
+    put(bucket, record);
+  }
+  is_rolled_back_ = !records.empty();  // A restore removes them all.
+  return is_rolled_back_;
+}
+
+void Inventory::count_isr_change(size_t in_sync, size_t replicas) {
+  if (in_sync >= replicas) return;
+  {
+    const std::lock_guard lock(mutex_);
+    ++pages_[kCountPage].content.isr_changes;
+    pages_[kCountPage].version = ++version_;
+  }
+  persist_soon_();
 }
 
 void Inventory::compare_stamp(const TableBucket& bucket, model::Incarnation stamp) {
@@ -71,13 +97,15 @@ void Inventory::unseal(const TableBucket& bucket, bool lost_unsynced) {
   put(bucket, *record);
 }
 
-bool Inventory::confirm(const TableBucket& bucket) {
+bool Inventory::confirm(const TableBucket& bucket, model::Offset end) {
   const std::lock_guard lock(mutex_);
   unsealed_.erase(bucket);
   const uint64_t before = version_;
-  LogRecord record = get(bucket).value_or(LogRecord());
+  LogRecord record =
+      get(bucket).value_or(LogRecord{.doubtful_end = is_rolled_back_ ? end : model::Offset(0)});
   record.stamp = stamp_;
   record.sealed = record.stale = false;
+  record.doubtful_end = std::min(record.doubtful_end, end);
   put(bucket, record);
   return version_ != before;
 }
@@ -95,6 +123,7 @@ void Inventory::advance(const TableBucket& bucket, LogRecord now) {
   now.committed = std::max(now.committed, before->committed);
   now.durable = std::max(now.durable, before->durable);
   now.stamp = stamp_;
+  now.doubtful_end = now.committed < before->doubtful_end ? before->doubtful_end : model::Offset(0);
   put(bucket, now);
 }
 
@@ -113,7 +142,7 @@ uint64_t Inventory::version() const {
 Inventory::Changes Inventory::changes(uint64_t since) const {
   const std::lock_guard lock(mutex_);
   Changes changes{.version = version_};
-  for (size_t i = 0; i < kPages; ++i) {
+  for (size_t i = 0; i < pages_.size(); ++i) {
     if (pages_[i].version > since) changes.pages[i] = pages_[i].content;
   }
   return changes;

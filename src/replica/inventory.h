@@ -3,6 +3,7 @@
 #pragma once
 
 #include <array>
+#include <functional>
 #include <mutex>
 #include <set>
 #include <vector>
@@ -15,6 +16,11 @@ class Inventory {
  public:
   // A change rewrites only its page.
   static constexpr size_t kPages = 32;
+  // This page has only the count of ISR changes. It is committed last, and earlier releases leave it alone.
+  static constexpr size_t kCountPage = kPages;
+
+  // `persist_soon` is called on any thread, for a change that must not wait for the next checkpoint.
+  explicit Inventory(std::function<void()> persist_soon = [] {}) : persist_soon_(std::move(persist_soon)) {}
 
   std::optional<LogRecord> find(const model::TableBucket& bucket) const;
   std::map<model::TableBucket, LogRecord> all() const;
@@ -23,6 +29,9 @@ class Inventory {
   void load(const InventoryPage& page);
   // The log is in a data directory that had this stamp; kNoIncarnation if that is unknown.
   void compare_stamp(const model::TableBucket& bucket, model::Incarnation stamp);
+  // A data directory has seen this count of ISR changes committed. If the loaded one is lower, this makes
+  // every log doubtful, and returns true.
+  bool compare_isr_changes(int64_t committed);
   // All data directories now have this stamp.
   void set_stamp(model::Incarnation stamp);
   // The log may grow from now on. After a power loss, only its fsynced part is expected.
@@ -30,7 +39,10 @@ class Inventory {
 
   // --- by the bucket's shard
   // The log has passed its check. True if the change must be persisted before the replica takes a role.
-  bool confirm(const model::TableBucket& bucket);
+  bool confirm(const model::TableBucket& bucket, model::Offset end);
+  // Counts an ISR that lacks some of the replicas. Metadata from before it could elect a replica that misses
+  // the rows from now on.
+  void count_isr_change(size_t in_sync, size_t replicas);
   // Nothing is expected of the log any more, except that it exists.
   void reset(const model::TableBucket& bucket);
   // Takes offsets, sizes, `sealed` and `served_in` from `now`. Never lowers `committed` or `durable`.
@@ -56,8 +68,10 @@ class Inventory {
   std::optional<LogRecord> get(const model::TableBucket& bucket) const;
   void put(const model::TableBucket& bucket, const LogRecord& record);
 
+  const std::function<void()> persist_soon_;
   mutable std::mutex mutex_;
-  std::array<Page, kPages> pages_;
+  std::array<Page, kPages + 1> pages_;
+  bool is_rolled_back_ = false;
   std::set<model::TableBucket> unsealed_;  // in the store only: not opened yet, so still exact
   model::Incarnation stamp_ = model::kNoIncarnation;
   uint64_t version_ = 0;

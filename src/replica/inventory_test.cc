@@ -86,5 +86,36 @@ TEST(Inventory, APowerLossLowersTheExpectationToWhatWasFsynced) {
   EXPECT_FALSE(after_startup(record, 1, 2).sealed);
 }
 
+// The doubt survives restarts, and ends when the rows that the log had are committed.
+TEST(Inventory, MetadataThatLostAnIsrChangeMakesTheRowsOfThatTimeDoubtful) {
+  int urgent = 0;
+  Inventory running([&urgent] { ++urgent; });
+  running.confirm(kRecordedBucket, model::Offset(0));
+  const auto stored = [](const Inventory& from, Inventory& into) {
+    for (const auto& [number, page] : from.changes(0).pages)
+      into.load(InventoryPage::parse_json(page.to_json()).value());
+  };
+  Inventory old;
+  stored(running, old);
+  running.count_isr_change(3, 3);
+  running.count_isr_change(2, 3);
+  EXPECT_EQ(urgent, 1);
+  Inventory current;
+  stored(running, current);
+  EXPECT_FALSE(current.compare_isr_changes(1));
+  EXPECT_EQ(current.find(kRecordedBucket).value_or(LogRecord()).doubtful_end, model::Offset(0));
+
+  EXPECT_TRUE(old.compare_isr_changes(1));
+  old.confirm(kRecordedBucket, model::Offset(30));
+  Inventory restarted;
+  stored(old, restarted);
+  EXPECT_FALSE(restarted.compare_isr_changes(1));
+  restarted.confirm(kRecordedBucket, model::Offset(40));
+  for (const auto& [committed, doubtful] : {std::pair(29, 30), std::pair(30, 0)}) {
+    restarted.advance(kRecordedBucket, {.committed = model::Offset(committed)});
+    EXPECT_EQ(restarted.find(kRecordedBucket).value_or(LogRecord()).doubtful_end, model::Offset(doubtful));
+  }
+}
+
 }  // namespace
 }  // namespace strom::replica

@@ -5,6 +5,7 @@
 #include "async/backoff.h"
 #include "base/contains.h"
 #include "base/logging.h"
+#include "replica/inventory.h"
 
 namespace strom::replica {
 
@@ -185,6 +186,8 @@ void IsrDurability::take_in_sync(const model::LeaderAndIsr& state) {
   log_info("replica", "ISR updated bucket={} table={} before=[{}] now=[{}] eligible=[{}]", replica_.bucket(),
            replica_.path(), fmt::join(state_.isr, ","), fmt::join(state.isr, ","),
            fmt::join(state.eligible, ","));
+  if (config_.inventory != nullptr)
+    config_.inventory->count_isr_change(state.isr.size(), replica_.replicas().size());
   replica_.adopt_isr(state);
   replica_.advance_high_watermark();
 }

@@ -15,8 +15,8 @@ using model::Offset;
 
 namespace {
 
-using RecordRow = std::array<int64_t, 13>;
-// Earlier releases did not write the leader epoch.
+using RecordRow = std::array<int64_t, 14>;
+// Earlier releases did not write the leader epoch, which follows these.
 constexpr size_t kRequiredRecordFields = 12;
 
 RecordRow row_of(const model::TableBucket& bucket, const LogRecord& record) {
@@ -32,13 +32,14 @@ RecordRow row_of(const model::TableBucket& bucket, const LogRecord& record) {
           record.stamp.value,
           record.sealed ? 1 : 0,
           record.stale ? 1 : 0,
-          record.served_in.value};
+          record.served_in.value,
+          record.doubtful_end.value};
 }
 
 std::optional<std::pair<model::TableBucket, LogRecord>> parse_record_row(const model::Json& json) {
   RecordRow row{};
   if (!json.is_array() || json.size() < kRequiredRecordFields) return std::nullopt;
-  row.back() = LogRecord::kUnrecordedEpoch.value;
+  row[kRequiredRecordFields] = LogRecord::kUnrecordedEpoch.value;
   for (size_t i = 0; i < std::min(row.size(), json.size()); ++i) {
     if (!json[i].is_number_integer()) return std::nullopt;
     row[i] = json[i].get<int64_t>();
@@ -58,7 +59,8 @@ std::optional<std::pair<model::TableBucket, LogRecord>> parse_record_row(const m
                                      .stamp = model::Incarnation(row[9]),
                                      .sealed = row[10] != 0,
                                      .stale = row[11] != 0,
-                                     .served_in = model::LeaderEpoch(static_cast<int32_t>(row[12]))});
+                                     .served_in = model::LeaderEpoch(static_cast<int32_t>(row[12])),
+                                     .doubtful_end = Offset(row[13])});
 }
 
 }  // namespace
@@ -103,18 +105,22 @@ std::optional<std::string> find_shortfall(const LogRecord& record, std::span<con
 std::string InventoryPage::to_json() const {
   std::string rows;
   for (const auto& [bucket, record] : records) {
+    const RecordRow row = row_of(bucket, record);
     fmt::format_to(std::back_inserter(rows), "{}[{}]", rows.empty() ? "" : ",",
-                   fmt::join(row_of(bucket, record), ","));
+                   fmt::join(row.begin(), row.end() - (row.back() == 0 ? 1 : 0), ","));
   }
-  return fmt::format(R"({{"version":1,"logs":[{}]}})", rows);
+  const std::string changes = isr_changes > 0 ? fmt::format(R"(,"isr_changes":{})", isr_changes) : "";
+  return fmt::format(R"({{"version":1,"logs":[{}]{}}})", rows, changes);
 }
 
 Result<InventoryPage> InventoryPage::parse_json(std::string_view json) {
   constexpr ErrorCode kCode = ErrorCode::kUnknownServerError;
   const model::Json document = STROM_TRY(model::parse_json_object(json, kCode));
-  const model::Json& logs = *STROM_TRY(model::JsonObject(document, kCode, "inventory node").get("logs"));
+  const model::JsonObject object(document, kCode, "inventory node");
+  const model::Json& logs = *STROM_TRY(object.get("logs"));
   if (!logs.is_array()) return make_error(kCode, "inventory node: expected an array 'logs'");
   InventoryPage page;
+  page.isr_changes = std::max<int64_t>(STROM_TRY(object.optional_int64("isr_changes")).value_or(0), 0);
   for (const model::Json& row : logs) {
     const auto entry = parse_record_row(row);
     if (!entry) {

@@ -36,6 +36,9 @@ struct LogRecord {
   // The last leader epoch in which the replica led, or followed with a confirmed log; -1: none yet.
   model::LeaderEpoch served_in{-1};
   static constexpr model::LeaderEpoch kUnrecordedEpoch{-2};  // by an earlier release
+  // The metadata has lost a change of an ISR, so rows before this offset may have been acknowledged even if
+  // a leader lacks them.
+  model::Offset doubtful_end{0};
 
   friend bool operator==(const LogRecord&, const LogRecord&) = default;
 };
@@ -52,6 +55,7 @@ std::optional<std::string> find_shortfall(const LogRecord& record, std::span<con
 // One metadata node of a server's inventory.
 struct InventoryPage {
   std::map<model::TableBucket, LogRecord> records;
+  int64_t isr_changes = 0;  // See Inventory::count_isr_change(). Only the last page has it.
 
   std::string to_json() const;
   static Result<InventoryPage> parse_json(std::string_view json);  // kUnknownServerError

@@ -121,7 +121,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
     bool has_only_copy = false;  // of some of its rows
     std::function<void(Error)> on_term_ended = [](const Error&) {};
     bool checks_transaction_numbers = true;  // A simulation clears this to show that it finds the anomalies.
-    const Inventory* inventory = nullptr;    // may be null
+    Inventory* inventory = nullptr;          // may be null
     LakeSource* lake = nullptr;              // may be null
     SettleTransactions settle_transactions = nullptr;
     std::function<Status()> check_metadata = [] { return Status(); };  // See ReplicaSet::Config.

@@ -28,15 +28,18 @@ Task<Status> discard_for_leader(Replica& replica, MatchStep step, std::string wr
   const bool is_trusted = replica.trusts_watermark();
   const bool has_missed_loss =
       !is_trusted && record.value_or(LogRecord()).served_in < replica.state().loss_epoch;
+  const Offset first = step.kind == Kind::kCut ? step.at : replica.log().start_offset();
+  const bool is_doubtful = record && first < record->doubtful_end;
   log::Evidence evidence{
       .reason = fmt::format(
-          "after a loss, the log of leader {} {} offset {}; this one ended at {}", replica.state().leader,
+          "after {}, the log of leader {} {} offset {}; this one ended at {}",
+          is_doubtful ? "a start on an old copy of the metadata" : "a loss", replica.state().leader,
           step.kind == Kind::kCut ? "lacks the rows from" : "starts at", step.at, replica.log().end_offset()),
-      .proof = has_missed_loss ? log::Proof::kNone : log::Proof::kUnacknowledged,
+      .proof = has_missed_loss || is_doubtful ? log::Proof::kNone : log::Proof::kUnacknowledged,
       .from = step.at,
       .high_watermark = replica.high_watermark()};
   // After every restart, a follower of a bucket that has ever had a loss may have to copy its log again.
-  if (!has_missed_loss && step.is_covered) evidence.proof = log::Proof::kStoredElsewhere;
+  if (!has_missed_loss && !is_doubtful && step.is_covered) evidence.proof = log::Proof::kStoredElsewhere;
   const log::WithStore store = is_trusted ? log::WithStore::kNo : log::WithStore::kYes;
   if (step.kind == Kind::kCut) return log::discard_from(replica.log(), step.at, std::move(evidence), store);
   return log::discard_and_start_at(replica.log(), {step.at, std::move(writers)}, std::move(evidence), store);

@@ -76,9 +76,24 @@ void count_replica(Replica& replica, ReplicaCounts& counts) {
     counts.max_pressure = std::max(counts.max_pressure, state->pressure());
 }
 
+bool is_doubtful(const ReplicaStop& stop, const LogRecord& record) {
+  return !stop.is_dropped && record.doubtful_end > model::Offset(0);
+}
+
+bool may_have_lost_rows(const Replica& replica, const ReplicaStop& stop, const Inventory& inventory) {
+  if (is_doubtful(stop, inventory.find(stop.bucket).value_or(LogRecord()))) return true;
+  return stop.loss_epoch >= model::LeaderEpoch(0) &&
+         (!replica.trusts_watermark() || replica.state().loss_epoch < stop.loss_epoch);
+}
+
 // Blocks. A replica that has not served since the bucket's last loss may have the only copy of the lost rows.
-Status discard_stopped(log::LogDirectory& directory, const ReplicaStop& stop, model::LeaderEpoch served_in) {
-  bool has_missed_loss = stop.loss_epoch > std::max(served_in, model::LeaderEpoch(-1));
+Status discard_stopped(log::LogDirectory& directory, const ReplicaStop& stop, const LogRecord& record) {
+  if (is_doubtful(stop, record)) {
+    return log::discard_log(
+        directory, stop.bucket,
+        {.reason = "the replica has moved away after a start on an old copy of the metadata"});
+  }
+  bool has_missed_loss = stop.loss_epoch > std::max(record.served_in, model::LeaderEpoch(-1));
   if (const auto path = directory.find(stop.bucket); path && has_missed_loss)
     has_missed_loss = STROM_TRY(cached_epoch(directory.runtime().disk(), *path)) < stop.loss_epoch;
   return log::discard_log(
@@ -262,8 +277,7 @@ Task<Status> ReplicaSet::carry_out(ReplicaStop stop) {
     dropped_.insert({stop.bucket.table, stop.bucket.partition});
     if (dropped_.size() > kMaxDropped) dropped_.erase(dropped_.begin());
   }
-  if (found != replicas_.end() && stop.loss_epoch >= model::LeaderEpoch(0) &&
-      (!found->second->trusts_watermark() || found->second->state().loss_epoch < stop.loss_epoch)) {
+  if (found != replicas_.end() && may_have_lost_rows(*found->second, stop, *config_.inventory)) {
     co_await close_replica(found->second);
     found = replicas_.end();
   }
@@ -298,7 +312,7 @@ Task<Status> ReplicaSet::carry_out(ReplicaStop stop) {
 
 Task<Status> ReplicaSet::remove_left_over(ReplicaStop stop) {
   const TableBucket bucket = stop.bucket;
-  const model::LeaderEpoch served_in = config_.inventory->find(bucket).value_or(LogRecord()).served_in;
+  const LogRecord record = config_.inventory->find(bucket).value_or(LogRecord());
   config_.inventory->erase(bucket);
   auto failed = left_over_.find(bucket);
   if (failed != left_over_.end()) {
@@ -311,7 +325,7 @@ Task<Status> ReplicaSet::remove_left_over(ReplicaStop stop) {
   if (directory == nullptr) co_return Status();
   directory->high_watermarks().erase(bucket);
   co_return co_await async::run_on(states_.runtime.pool(), loop_,
-                                   [&] { return discard_stopped(*directory, stop, served_in); });
+                                   [&] { return discard_stopped(*directory, stop, record); });
 }
 
 void ReplicaSet::update_table(std::shared_ptr<const model::TableInfo> table) {

@@ -26,8 +26,7 @@ Task<Result<std::unique_ptr<log::Log>>> ReplicaSet::open_log(const Leadership& o
                              .remote_logs = remote_logs_,
                              .lake = lake_,
                              .is_metadata_current = config_.check_metadata().ok()};
-  if (const auto known = incomplete_.find(bucket); known != incomplete_.end())
-    request.damage = known->second.damage;
+  if (incomplete_.contains(bucket)) request.damage = incomplete_.at(bucket).damage;
   const auto closed = closed_logs_.find(bucket);
   if (closed != closed_logs_.end() && order.state.leader != server_ &&
       order.state.leader_epoch <= closed->second.epoch)
@@ -48,7 +47,8 @@ Task<Result<std::unique_ptr<log::Log>>> ReplicaSet::open_log(const Leadership& o
   incomplete_.erase(bucket);
   if (order.diskless) co_return log;
   if (opener.was_incomplete()) config_.inventory->reset(bucket);
-  if (config_.inventory->confirm(bucket) || opener.was_incomplete()) unrecorded_.insert(bucket);
+  const bool has_changed = config_.inventory->confirm(bucket, (*log)->end_offset());
+  if (has_changed || opener.was_incomplete()) unrecorded_.insert(bucket);
   co_return log;
 }
 
@@ -68,6 +68,7 @@ Task<void> ReplicaSet::close_for_repair(const Leadership& order) {
 Task<Status> ReplicaSet::prepare_role(Replica& replica, const Leadership& order) {
   const model::LeaderAndIsr& next = order.state;
   if (next.leader_epoch < replica.leader_epoch()) co_return Status();  // the replica rejects it
+  config_.inventory->count_isr_change(next.isr.size(), order.replicas.size());
   // After an unclean election, a follower may truncate rows that it recorded as committed.
   const bool counted = contains(next.isr, server_) || contains(next.eligible, server_);
   // A replica that was just opened knows no loss epoch, but its record shows whether it has served since.
@@ -111,8 +112,7 @@ Task<void> ReplicaSet::report_damage(TableBucket bucket) {
 }
 
 void ReplicaSet::record(const Replica& replica, bool closed_cleanly) {
-  if (replica.is_diskless()) return;
-  if (replica.leader_epoch() < model::LeaderEpoch(0) || !replica.trusts_watermark()) return;
+  if (replica.is_diskless() || replica.leader_epoch().value < 0 || !replica.trusts_watermark()) return;
   const log::Log& log = replica.log();
   // A truncation that is under way has not lowered the watermark yet.
   const model::Offset committed = std::min(replica.high_watermark(), log.end_offset());

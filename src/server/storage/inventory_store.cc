@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/logging.h"
+#include "base/parse_integer.h"
 #include "model/node_paths.h"
 
 namespace strom::server {
@@ -16,12 +17,31 @@ constexpr size_t kInventoryCommitBytes = 256 << 10;
 // Limits background writes to 50 kB/s per server.
 constexpr async::Duration kInventoryTimePerByte = std::chrono::microseconds(20);
 
+std::string isr_changes_file(const log::LogDirectory& directory) {
+  return async::join_path(directory.path(), ".strom_isr_changes");
+}
+
+// Blocks. A corrupt file counts as none.
+Result<int64_t> read_isr_changes(async::Disk& disk, const log::LogDirectory& directory) {
+  const std::string file = isr_changes_file(directory);
+  if (!disk.may_exist(file)) return 0;
+  const auto content = disk.read_file(file, 64);
+  if (content.cause() == Cause::kIo || content.cause() == Cause::kDenied) return content.error();
+  return content.ok() ? parse_integer<int64_t>(as_text(*content)).value_or(0) : 0;
+}
+
 }  // namespace
 
 InventoryStore::InventoryStore(async::Runtime& runtime, metastore::Metastore& store, model::ServerId server)
     : runtime_(runtime),
       store_(store),
       path_(fmt::format("{}/{}", model::node_paths::kInventory, server)),
+      inventory_(std::make_shared<replica::Inventory>([this] {
+        runtime_.loop(0).post([this] {
+          is_urgent_ = true;
+          start_writing();
+        });
+      })),
       written_(runtime.loop(0)),
       scope_(runtime.loop(0)) {}
 
@@ -58,6 +78,16 @@ Task<Status> InventoryStore::forget_dropped(const log::DataDirectories& director
 Task<Status> InventoryStore::open(log::DataDirectories& directories) {
   STROM_CO_TRY(co_await load());
   STROM_CO_TRY(co_await forget_dropped(directories));
+  for (const auto& directory : directories.all()) {
+    const int64_t committed = STROM_CO_TRY(co_await async::run_on(
+        runtime_.pool(), scope_.loop(), [&] { return read_isr_changes(runtime_.disk(), *directory); }));
+    saved_.push_back({directory.get(), committed});
+    if (inventory_->compare_isr_changes(committed)) {
+      log_warn("server",
+               "the metadata is older than the data directory, so truncated rows are set aside path={}",
+               directory->path());
+    }
+  }
   const auto records = inventory_->all();
   model::Incarnation stamp = directories.life().incarnation;
   for (const auto& [bucket, record] : records) {
@@ -109,14 +139,40 @@ void InventoryStore::start_writing() {
 Task<void> InventoryStore::write() {
   if (std::exchange(must_rewrite_, false)) persisted_ = 0;
   replica::Inventory::Changes changes = inventory_->changes(persisted_);
+  is_urgent_ = false;
+  const auto counted = changes.pages.find(replica::Inventory::kCountPage);
+  const int64_t isr_changes =
+      counted != changes.pages.end() ? counted->second.isr_changes : committed_isr_changes_;
   Status done = co_await commit(std::move(changes.pages));
   if (done.ok()) persisted_ = changes.version;
+  if (done.ok()) committed_isr_changes_ = isr_changes;
+  for (SavedCount& saved : saved_) {
+    if (saved.count < committed_isr_changes_ && !scope_.stopping() && !std::exchange(saved.is_saving, true))
+      scope_.spawn(save_isr_changes(saved));
+  }
   if (!done.ok() && last_write_.ok())
     log_warn("server", "failed to write the log inventory, retrying reason={}", done.error().message);
   last_write_ = std::move(done);
   writing_ = false;
   written_.notify_all();
-  if (must_rewrite_) start_writing();
+  if (must_rewrite_ || is_urgent_) start_writing();
+}
+
+// The disks get a count only after its commit, so a higher one proves that the metadata was rolled back. A
+// failed write is repeated after the next commit.
+Task<void> InventoryStore::save_isr_changes(SavedCount& saved) {
+  while (saved.count < committed_isr_changes_ && !saved.directory->offline()) {
+    const int64_t count = committed_isr_changes_;
+    const Status written = co_await async::run_on(runtime_.pool(), scope_.loop(), [&] {
+      return runtime_.disk().replace_file(isr_changes_file(*saved.directory),
+                                          as_bytes(std::to_string(count)));
+    });
+    if (!std::exchange(saved.has_failed, !written.ok()) && !written.ok())
+      log_warn("server", "failed to record an ISR change, retrying reason={}", written.error().message);
+    if (!written.ok()) break;
+    saved.count = count;
+  }
+  saved.is_saving = false;
 }
 
 Task<Status> InventoryStore::commit(std::map<size_t, replica::InventoryPage> pages) {

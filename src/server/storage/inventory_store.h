@@ -4,6 +4,7 @@
 #pragma once
 
 #include <memory>
+#include <vector>
 
 #include "async/scope.h"
 #include "log/data_directories.h"
@@ -19,7 +20,8 @@ class InventoryStore {
 
   const std::shared_ptr<replica::Inventory>& inventory() const { return inventory_; }
 
-  // Before the server registers: loads the records, detects rolled-back directories, and stamps them all.
+  // Before the server registers: loads the records, detects rolled-back directories or metadata, and stamps
+  // the directories, which outlive it.
   async::Task<Status> open(log::DataDirectories& directories);
   // Returns when all changes made before the call are durable. Concurrent callers share one commit.
   async::Task<Status> persist(async::Duration timeout);
@@ -31,16 +33,28 @@ class InventoryStore {
   async::Task<void> stop() { return scope_.stop(); }
 
  private:
+  // The count of ISR changes in a data directory. Each is written on its own, because another disk may hang.
+  struct SavedCount {
+    const log::LogDirectory* directory = nullptr;
+    int64_t count = 0;
+    bool is_saving = false;
+    bool has_failed = false;
+  };
+
   async::Task<Status> load();
   async::Task<Status> forget_dropped(const log::DataDirectories& directories);
   void start_writing();
   async::Task<void> write();
+  async::Task<void> save_isr_changes(SavedCount& saved);
   async::Task<Status> commit(std::map<size_t, replica::InventoryPage> pages);
 
   async::Runtime& runtime_;
   metastore::Metastore& store_;
   const std::string path_;
-  std::shared_ptr<replica::Inventory> inventory_ = std::make_shared<replica::Inventory>();
+  std::shared_ptr<replica::Inventory> inventory_;
+  int64_t committed_isr_changes_ = 0;
+  std::vector<SavedCount> saved_;
+  bool is_urgent_ = false;  // The next write does not wait for a checkpoint.
   uint64_t persisted_ = 0;  // version of the inventory
   bool must_rewrite_ = false;
   bool writing_ = false;

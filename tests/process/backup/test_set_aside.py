@@ -302,3 +302,42 @@ def test_a_restore_onto_an_empty_disk_sets_nothing_aside(make_server, tmp_path, 
     assert re.search("replayed the changelog .* from=10 to=30", server.text())
     assert not list(data_of(server).glob("orphaned.logs/**/*.sst"))
     assert "setting rows aside" not in server.text()
+
+
+@pytest.mark.parametrize(("stale", "is_removed"), [(0, False), (1, False), (0, True)])
+def test_a_follower_keeps_the_rows_that_an_unnoticed_old_copy_of_the_metadata_gives_up(tmp_path, stale, is_removed):
+    """The copy has a server in the ISR that missed the last rows, and the other has not stored its high watermark."""
+    kinds = {"append": (), "upsert": KEYED}
+    with deployed(tmp_path) as cluster:
+        cluster.configure(storage(tmp_path, backup=False) | {"log.replica.high-watermark.checkpoint-interval": "1h"})
+        cluster.start(0, 1)
+        for table, flags in kinds.items():
+            create(cluster, *flags, "--set", "table.replication.factor=2", table=table)
+            write(cluster, table, table, rows(0, 10))
+        cluster.stop()
+        cluster.start(0, 1)
+        wait_until_green(cluster)
+        cluster.kill()
+        shutil.copytree(cluster.store_files, tmp_path / "copy")
+        cluster.start(0, 1)
+        wait_until_green(cluster)
+        cluster.tablets[stale].stop()
+        data = cluster.tablets[1 - stale].directory / "data"
+        for table in kinds:
+            write(cluster, table, table, rows(10, 30))
+        cluster.kill()
+        shutil.rmtree(tmp_path / "remote/strom/descriptors")  # Nothing else shows that the copy is old.
+        cluster.start_store(tmp_path / "copy")
+        cluster.start(stale)
+        for table in kinds:
+            poll(lambda table=table: run(cluster, "scan", table, "--timeout", "1s").returncode == 0, "nobody leads", 60)
+            if is_removed:
+                strom(cluster, "table", "alter", table, "--set", "table.replication.factor=1")
+        if is_removed:
+            poll(lambda: all(len(one["replicas"]) == 1 for one in status(cluster.port, "Bucket")["buckets"]), "a replica stays")
+        cluster.start(1 - stale)
+        poll(lambda: not is_removed or not list(data.glob("fluss/*")), "the removed replicas stay")
+        wait_until_green(cluster)
+        for table in kinds:
+            assert keys(cluster, table) == list(range(10))
+            assert kept_rows(cluster, data, f"{table}-*/log-0/*.log") == rows(0 if is_removed else 10, 30)
