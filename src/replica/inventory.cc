@@ -123,7 +123,6 @@ void Inventory::advance(const TableBucket& bucket, LogRecord now) {
   now.committed = std::max(now.committed, before->committed);
   now.durable = std::max(now.durable, before->durable);
   now.stamp = stamp_;
-  now.doubtful_end = now.committed < before->doubtful_end ? before->doubtful_end : model::Offset(0);
   put(bucket, now);
 }
 

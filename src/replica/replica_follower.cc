@@ -21,6 +21,12 @@ void log_truncation(Replica& replica, const MatchStep& step) {
            step.kind == Kind::kStartAnew ? "starts_anew_at" : "from", step.at, replica.log().end_offset());
 }
 
+// Whether the step discards rows that the log had when a rollback of the metadata was detected.
+bool cuts_doubtful_rows(Replica& replica, const MatchStep& step, const Inventory* inventory) {
+  const auto record = inventory != nullptr ? inventory->find(replica.bucket()) : std::nullopt;
+  return record && (step.kind == Kind::kCut ? step.at : replica.log().start_offset()) < record->doubtful_end;
+}
+
 // A follower's high watermark lags, so after a loss the rows past it may have been acknowledged too.
 Task<Status> discard_for_leader(Replica& replica, MatchStep step, std::string writers,
                                 const Inventory* inventory) {
@@ -28,8 +34,7 @@ Task<Status> discard_for_leader(Replica& replica, MatchStep step, std::string wr
   const bool is_trusted = replica.trusts_watermark();
   const bool has_missed_loss =
       !is_trusted && record.value_or(LogRecord()).served_in < replica.state().loss_epoch;
-  const Offset first = step.kind == Kind::kCut ? step.at : replica.log().start_offset();
-  const bool is_doubtful = record && first < record->doubtful_end;
+  const bool is_doubtful = cuts_doubtful_rows(replica, step, inventory);
   log::Evidence evidence{
       .reason = fmt::format(
           "after {}, the log of leader {} {} offset {}; this one ended at {}",
@@ -40,7 +45,7 @@ Task<Status> discard_for_leader(Replica& replica, MatchStep step, std::string wr
       .high_watermark = replica.high_watermark()};
   // After every restart, a follower of a bucket that has ever had a loss may have to copy its log again.
   if (!has_missed_loss && !is_doubtful && step.is_covered) evidence.proof = log::Proof::kStoredElsewhere;
-  const log::WithStore store = is_trusted ? log::WithStore::kNo : log::WithStore::kYes;
+  const log::WithStore store = is_trusted && !is_doubtful ? log::WithStore::kNo : log::WithStore::kYes;
   if (step.kind == Kind::kCut) return log::discard_from(replica.log(), step.at, std::move(evidence), store);
   return log::discard_and_start_at(replica.log(), {step.at, std::move(writers)}, std::move(evidence), store);
 }
@@ -149,8 +154,8 @@ Task<Status> Replica::cut(MatchStep step, std::string writers) {
   // A new replica of a mirrored topic loses nothing by beginning at the start offset.
   if (mirror_.number() == 0 || log_->end_offset() > Offset(0)) log_truncation(*this, step);
   tiers_.invalidate();
-  // After a loss the state may hold rows that are gone.
-  if (!trusts_watermark()) STROM_CO_TRY(co_await close_state(false));
+  if (!trusts_watermark() || cuts_doubtful_rows(*this, step, config_.inventory))
+    STROM_CO_TRY(co_await close_state(false));  // It may hold rows that are gone.
   STROM_CO_TRY(co_await discard_for_leader(*this, step, std::move(writers), config_.inventory));
   high_watermark_ = all ? step.at : std::min(high_watermark_, log_->end_offset());
   transactions_.review();

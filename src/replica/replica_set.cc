@@ -310,22 +310,22 @@ Task<Status> ReplicaSet::carry_out(ReplicaStop stop) {
   co_return closed;
 }
 
+// A doubtful record stays until its rows are set aside, because a failed stop is retried.
 Task<Status> ReplicaSet::remove_left_over(ReplicaStop stop) {
-  const TableBucket bucket = stop.bucket;
-  const LogRecord record = config_.inventory->find(bucket).value_or(LogRecord());
-  config_.inventory->erase(bucket);
-  auto failed = left_over_.find(bucket);
-  if (failed != left_over_.end()) {
+  const LogRecord record = config_.inventory->find(stop.bucket).value_or(LogRecord());
+  log::LogDirectory* directory = directories_.find(stop.bucket);
+  if (directory == nullptr || !is_doubtful(stop, record)) config_.inventory->erase(stop.bucket);
+  if (const auto failed = left_over_.find(stop.bucket); failed != left_over_.end()) {
     const LeftOver left = failed->second;
-    STROM_CO_TRY(co_await left.directory->remove_bucket(loop_, bucket, left.path));
-    left_over_.erase(bucket);
-    co_return Status();
+    STROM_CO_TRY(co_await left.directory->remove_bucket(loop_, stop.bucket, left.path));
+    left_over_.erase(stop.bucket);
+  } else if (directory != nullptr) {
+    directory->high_watermarks().erase(stop.bucket);
+    STROM_CO_TRY(co_await async::run_on(states_.runtime.pool(), loop_,
+                                        [&] { return discard_stopped(*directory, stop, record); }));
   }
-  log::LogDirectory* directory = directories_.find(bucket);
-  if (directory == nullptr) co_return Status();
-  directory->high_watermarks().erase(bucket);
-  co_return co_await async::run_on(states_.runtime.pool(), loop_,
-                                   [&] { return discard_stopped(*directory, stop, record); });
+  config_.inventory->erase(stop.bucket);
+  co_return Status();
 }
 
 void ReplicaSet::update_table(std::shared_ptr<const model::TableInfo> table) {

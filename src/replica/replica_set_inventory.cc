@@ -9,6 +9,18 @@ namespace strom::replica {
 using async::Task;
 using model::TableBucket;
 
+namespace {
+
+// The replica's own watermark may predate the rollback, so it counts only once the leader has the same log.
+model::Offset remaining_doubt(const Replica& replica, const Inventory& inventory) {
+  const model::Offset end = inventory.find(replica.bucket()).value_or(LogRecord()).doubtful_end;
+  const std::optional<NextCopy> copy = replica.next_copy();
+  const bool has_leaders_log = replica.is_leader() || (copy && !copy->is_matching);
+  return has_leaders_log && replica.high_watermark() >= end ? model::Offset(0) : end;
+}
+
+}  // namespace
+
 log::LogSpec ReplicaSet::log_spec(const TableBucket& bucket) {
   return {.bucket = bucket, .config = config_.log, .on_damage = [this, bucket] {
             scope_.spawn(report_damage(bucket));
@@ -119,6 +131,7 @@ void ReplicaSet::record(const Replica& replica, bool closed_cleanly) {
   const bool synced = closed_cleanly || log.directory().sync_before_ack();
   LogRecord now = describe_log(log.segments(), committed, synced ? committed : log.durable_offset());
   now.served_in = replica.leader_epoch();
+  now.doubtful_end = remaining_doubt(replica, *config_.inventory);
   // An unclean replica may have lost committed rows before it opened this log.
   now.sealed = closed_cleanly && committed == log.end_offset() && !contains(replica.state().unclean, server_);
   config_.inventory->advance(replica.bucket(), now);

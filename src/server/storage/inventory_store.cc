@@ -53,6 +53,7 @@ Task<Status> InventoryStore::load() {
     const auto page = replica::InventoryPage::parse_json(as_text(node->data));
     if (!page.ok()) co_return in_context(page.error(), "{}", path);
     inventory_->load(*page);
+    committed_isr_changes_ = std::max(committed_isr_changes_, page->isr_changes);
   }
   co_return Status();
 }
@@ -79,13 +80,14 @@ Task<Status> InventoryStore::open(log::DataDirectories& directories) {
   STROM_CO_TRY(co_await load());
   STROM_CO_TRY(co_await forget_dropped(directories));
   for (const auto& directory : directories.all()) {
-    const int64_t committed = STROM_CO_TRY(co_await async::run_on(
-        runtime_.pool(), scope_.loop(), [&] { return read_isr_changes(runtime_.disk(), *directory); }));
-    saved_.push_back({directory.get(), committed});
-    if (inventory_->compare_isr_changes(committed)) {
-      log_warn("server",
-               "the metadata is older than the data directory, so truncated rows are set aside path={}",
-               directory->path());
+    const auto saved = co_await async::run_on(runtime_.pool(), scope_.loop(),
+                                              [&] { return read_isr_changes(runtime_.disk(), *directory); });
+    saved_.push_back({directory.get(), saved.ok() ? *saved : 0});
+    // A file that cannot be read may have a higher count.
+    if (inventory_->compare_isr_changes(saved.ok() ? *saved : committed_isr_changes_ + 1)) {
+      log_warn("server", "assuming old metadata, so truncated rows are set aside path={} reason={}",
+               directory->path(),
+               saved.ok() ? "the directory has seen later changes" : saved.error().message);
     }
   }
   const auto records = inventory_->all();

@@ -341,3 +341,9 @@ def test_a_follower_keeps_the_rows_that_an_unnoticed_old_copy_of_the_metadata_gi
         for table in kinds:
             assert keys(cluster, table) == list(range(10))
             assert kept_rows(cluster, data, f"{table}-*/log-0/*.log") == rows(0 if is_removed else 10, 30)
+            write(cluster, table, table, rows(500, 530))
+        assert list(data.glob("orphaned.logs/**/upsert-*/kv-0")), "the store stays ahead of its changelog"
+        if not is_removed:
+            cluster.tablets[stale].stop()
+            for table in kinds:
+                assert keys(cluster, table) == [*range(10), *range(500, 530)]
