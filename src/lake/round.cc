@@ -151,7 +151,7 @@ class Round {
       if (has_committed) seen_ = STROM_CO_TRY(co_await lake_.refresh(record_.owner));
       if (!shows_registered())
         co_return make_error(ErrorCode::kFencedTieringEpoch, "the lake table changed during the round");
-      const int64_t rows = STROM_CO_TRY(co_await lake_.remove(order));
+      const int64_t rows = STROM_CO_TRY(co_await lake_.remove(order, record_.offsets));
       if (!STROM_CO_TRY(co_await schema_is_current())) co_return false;
       if (rows > 0) options.removed = model::RemovedRows{order->id, rows};
       const Result<std::string> path = co_await prepare(options);

@@ -36,7 +36,7 @@ class TableTiering {
   virtual async::Task<Result<Written>> write(model::LakeRecord record, bool always) = 0;
   virtual async::Task<Result<bool>> compact() = 0;
   // Opens a transaction on the last refresh(), even if no row matches. Returns how many rows it removes.
-  virtual async::Task<Result<int64_t>> remove(model::RemovalOrderPtr order) = 0;
+  virtual async::Task<Result<int64_t>> remove(model::RemovalOrderPtr order, model::LakeOffsets tiered) = 0;
   // Commits the open transaction, unless another tiering snapshot came first; returns the snapshot's ID.
   virtual async::Task<Result<int64_t>> commit(std::string offsets_path) = 0;
   // Discards the open transaction, if any.

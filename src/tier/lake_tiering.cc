@@ -299,14 +299,14 @@ Task<Result<bool>> LakeTiering::compact() {
   });
 }
 
-Task<Result<int64_t>> LakeTiering::remove(model::RemovalOrderPtr order) {
-  return blocking([this, order = std::move(order)]() -> Result<int64_t> {
+Task<Result<int64_t>> LakeTiering::remove(model::RemovalOrderPtr order, model::LakeOffsets tiered) {
+  return blocking([this, order = std::move(order), tiered = std::move(tiered)]() -> Result<int64_t> {
     STROM_CHECK(transaction_ == nullptr, "LAKE-13: rows of {} are removed before its commit", table_.path);
     const auto keep_going = [this] {
       return cancelled_ ? Error{ErrorCode::kFencedTieringEpoch, "the round was cancelled"} : Status();
     };
     columnar::PendingRemoval pending =
-        STROM_TRY(remove_lake_rows(resources_.connection(), table_, *lake_, *order, keep_going));
+        STROM_TRY(remove_lake_rows(resources_.connection(), table_, *lake_, *order, tiered, keep_going));
     transaction_ = std::move(pending.transaction);
     return pending.rows;
   });

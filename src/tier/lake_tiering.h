@@ -65,7 +65,7 @@ class LakeTiering final : public lake::TableTiering {
   async::Task<Result<bool>> has_rows_of(model::LakeRecord record) override;
   async::Task<Result<lake::Written>> write(model::LakeRecord record, bool always) override;
   async::Task<Result<bool>> compact() override;
-  async::Task<Result<int64_t>> remove(model::RemovalOrderPtr order) override;
+  async::Task<Result<int64_t>> remove(model::RemovalOrderPtr order, model::LakeOffsets tiered) override;
   async::Task<Result<int64_t>> commit(std::string offsets_path) override;
   async::Task<void> abort() override;
   async::Task<Status> clean_up(int64_t registered) override;

@@ -56,9 +56,11 @@ columnar::SchemaPtr comparable_key_schema(const model::TableInfo& table) {
 class RowRemover {
  public:
   RowRemover(const model::TableInfo& table, const model::RemovalOrder& order,
-             const format::Predicate& predicate, const std::function<Status()>& keep_going)
+             const model::LakeOffsets& tiered, const format::Predicate& predicate,
+             const std::function<Status()>& keep_going)
       : table_(table),
         order_(order),
+        tiered_(tiered),
         condition_(predicate, table.schema),
         keys_(comparable_key_schema(table)),
         removal_{.scope = [this](const auto& partition) { return scope_of(partition); },
@@ -161,8 +163,15 @@ class RowRemover {
       const bool may_have_one = table_.is_rescaled() || candidate_buckets_.contains(bucket.id.bucket.value);
       if (candidates_.empty() || !may_have_one) continue;
       BucketState state = STROM_TRY(reader.read_state(bucket));
-      STROM_TRY(
-          read_all(std::move(state.rows), [this](const Batch& rows) { return keep_candidates_in(rows); }));
+      const auto keep = [this](const Batch& rows) { return keep_candidates_in(rows); };
+      STROM_TRY(read_all(std::move(state.rows), keep));
+      // A key that was deleted after the lake's offsets is that writer's to count, and the next round's to
+      // remove.
+      const auto tiered = tiered_.find(bucket.id);
+      const model::Offset from =
+          tiered == tiered_.end() ? bucket.start : std::max(tiered->second, bucket.start);
+      if (from < state.offset)
+        STROM_TRY(read_all(STROM_TRY(reader.read_log(bucket, from, state.offset)), keep));
     }
     candidates_.clear();
     candidate_buckets_.clear();
@@ -182,12 +191,13 @@ class RowRemover {
 
   const model::TableInfo& table_;
   const model::RemovalOrder& order_;
+  const model::LakeOffsets& tiered_;
   const columnar::RowCondition condition_;
   const columnar::SchemaPtr keys_;
   columnar::RowRemoval removal_;
   std::vector<uint64_t> candidates_;  // the keys of matching lake rows that are yet to be looked for
   std::set<int32_t> candidate_buckets_;
-  std::vector<uint64_t> kept_;  // those that the servers have
+  std::vector<uint64_t> kept_;  // those that the servers have, or have changed since the lake's offsets
   std::set<std::string> kept_partitions_;
 };
 
@@ -196,9 +206,10 @@ class RowRemover {
 Result<columnar::PendingRemoval> remove_lake_rows(client::Connection& connection,
                                                   const model::TableInfo& table, columnar::LakeTable& lake,
                                                   const model::RemovalOrder& order,
+                                                  const model::LakeOffsets& tiered,
                                                   const std::function<Status()>& keep_going) {
   const format::Predicate predicate = STROM_TRY(predicate_of(order, table.schema));
-  return RowRemover(table, order, predicate, keep_going).run(connection, lake);
+  return RowRemover(table, order, tiered, predicate, keep_going).run(connection, lake);
 }
 
 }  // namespace strom::tier

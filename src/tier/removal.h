@@ -8,10 +8,12 @@
 
 namespace strom::tier {
 
-// `lake` is refreshed, and has a current snapshot. `keep_going` is called for each batch.
+// `lake` is refreshed, and has a current snapshot, which ends at `tiered`. `keep_going` is called for each
+// batch.
 Result<columnar::PendingRemoval> remove_lake_rows(client::Connection& connection,
                                                   const model::TableInfo& table, columnar::LakeTable& lake,
                                                   const model::RemovalOrder& order,
+                                                  const model::LakeOffsets& tiered,
                                                   const std::function<Status()>& keep_going);
 
 }  // namespace strom::tier

@@ -86,7 +86,7 @@ class ModelTiering final : public lake::TableTiering {
     STROM_CO_TRY(co_await step("compact"));
     co_return process_.world().chance(0.3);
   }
-  Task<Result<int64_t>> remove(model::RemovalOrderPtr order) override {
+  Task<Result<int64_t>> remove(model::RemovalOrderPtr order, model::LakeOffsets /*tiered*/) override {
     const Slice encoded = Slice::copy(as_bytes(order->predicate.value()));
     const format::Predicate where =
         rpc::decode_predicate(rpc::parse_message<proto::PbPredicate>(encoded).value(), table_.schema).value();

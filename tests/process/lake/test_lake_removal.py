@@ -18,7 +18,7 @@ import sql
 import wire
 from harness import poll
 from json_tool import tool_output
-from lake import FORMATS, lake_options
+from lake import FORMATS, create_lake_table, lake_options
 from lake_site import FULL_KEYED, KEYED, LOG, started_site
 from server import BINARY, ROOT
 from sql_engines import SqlEngine
@@ -363,3 +363,22 @@ def test_each_process_is_killed_at_each_step_of_a_removal(make_rounds, make_clus
         assert remove_despite(rounds, step, worker_fault(rounds), removed) == 0
         remove_despite(rounds, step, coordinator_fault, removed)
         remove_despite(rounds, step, client_fault, removed)
+
+
+@pytest.mark.parametrize("lake_format", [FORMATS[0], pytest.param(FORMATS[1], marks=pytest.mark.full)])
+def test_a_row_that_another_statement_deletes_during_a_removal_counts_once(make_rounds, make_server, lake_format):  # noqa: F811
+    rounds = make_rounds(lambda options: make_server(options).start(), lake_format)
+    server, flags = rounds.target, rounds.store_flags()
+    settle(rounds)
+    create_lake_table(server, "u", ["k INT", "v STRING"], "--primary-key", "k", "--buckets", "1", freshness="200ms")
+    cli.write(server, "upsert", "u", [{"k": 0, "v": "goes"}, {"k": 2, "v": "stays"}])
+    poll(lambda: "committed snapshot table=fluss.u" in rounds.worker.text(), "the table is not tiered")
+    rounds.worker.kill()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        purge = pool.submit(execute, server, "DELETE FROM u WHERE v = 'goes' PURGE", *flags)
+        poll(lambda: purge.done() or len(cli.scan(server, "u", "--no-lake")) == 1, "the statement deletes nothing")
+        cli.write(server, "upsert", "u", [{"k": 1, "v": "goes"}])
+        with rounds.gate.holding(*STEPS["after commit"], rounds.start_worker):
+            assert execute(server, "DELETE FROM u WHERE k = 1", "--no-lake") == 1
+        assert purge.result() == 1
+    assert cli.scan(server, "u", *flags) == [{"k": 2, "v": "stays"}]
