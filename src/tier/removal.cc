@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include <arrow/array.h>
 #include <arrow/record_batch.h>
 #include <arrow/type.h>
 
@@ -10,6 +11,7 @@
 #include "columnar/constraint.h"
 #include "columnar/keys.h"
 #include "columnar/row_condition.h"
+#include "format/change_type.h"
 #include "rpc/codec.h"
 #include "rpc/predicate_decoding.h"
 #include "tier/lake_rows.h"
@@ -158,29 +160,38 @@ class RowRemover {
 
   Status keep_stored_candidates(const TableReader& reader, const std::vector<SourceBucket>& stores) {
     std::ranges::sort(candidates_);
+    is_decided_.assign(candidates_.size(), false);
     for (const SourceBucket& bucket : stores) {
       // The lake may have an earlier partition of this name, with another bucket count.
       const bool may_have_one = table_.is_rescaled() || candidate_buckets_.contains(bucket.id.bucket.value);
       if (candidates_.empty() || !may_have_one) continue;
       BucketState state = STROM_TRY(reader.read_state(bucket));
-      const auto keep = [this](const Batch& rows) { return keep_candidates_in(rows); };
-      STROM_TRY(read_all(std::move(state.rows), keep));
-      // A key that was deleted after the lake's offsets is that writer's to count, and the next round's to
-      // remove.
+      STROM_TRY(read_all(std::move(state.rows), [this](const Batch& rows) { return decide(rows, nullptr); }));
       const auto tiered = tiered_.find(bucket.id);
       const model::Offset from =
           tiered == tiered_.end() ? bucket.start : std::max(tiered->second, bucket.start);
-      if (from < state.offset)
-        STROM_TRY(read_all(STROM_TRY(reader.read_log(bucket, from, state.offset)), keep));
+      if (from >= state.offset) continue;
+      // A row that was deleted since counts for that statement, and the next round tiers its delete.
+      STROM_TRY(read_all(STROM_TRY(reader.read_log(bucket, from, state.offset)), [this](const Batch& rows) {
+        return decide(rows, rows->GetColumnByName(columnar::kChangeColumn)->data()->GetValues<int8_t>(1));
+      }));
     }
     candidates_.clear();
     candidate_buckets_.clear();
     return {};
   }
 
-  Status keep_candidates_in(const Batch& stored) {
-    for (const uint64_t hash : STROM_TRY(key_hashes(stored))) {
-      if (std::ranges::binary_search(candidates_, hash)) kept_.push_back(hash);
+  // A candidate's first row decides. If that is an insert in the changelog, the servers lacked the key
+  // before.
+  Status decide(const Batch& rows, const int8_t* changes) {
+    const std::vector<uint64_t> hashes = STROM_TRY(key_hashes(rows));
+    for (size_t row = 0; row < hashes.size(); ++row) {
+      const auto found = std::ranges::lower_bound(candidates_, hashes[row]);
+      const auto index = static_cast<size_t>(found - candidates_.begin());
+      if (found == candidates_.end() || *found != hashes[row] || is_decided_[index]) continue;
+      is_decided_[index] = true;
+      if (changes == nullptr || changes[row] != static_cast<int8_t>(format::ChangeType::kInsert))
+        kept_.push_back(hashes[row]);
     }
     if (kept_.size() <= kMaxRemovalKeys) return removal_.keep_going();
     return make_error(
@@ -196,8 +207,9 @@ class RowRemover {
   const columnar::SchemaPtr keys_;
   columnar::RowRemoval removal_;
   std::vector<uint64_t> candidates_;  // the keys of matching lake rows that are yet to be looked for
+  std::vector<bool> is_decided_;      // for each of them
   std::set<int32_t> candidate_buckets_;
-  std::vector<uint64_t> kept_;  // those that the servers have, or have changed since the lake's offsets
+  std::vector<uint64_t> kept_;  // those that the servers have, or had at the lake's offsets
   std::set<std::string> kept_partitions_;
 };
 

@@ -5,6 +5,7 @@
 #include "client/connection.h"
 #include "columnar/row_removal.h"
 #include "model/lake_removal.h"
+#include "model/lake_snapshot.h"
 
 namespace strom::tier {
 

@@ -149,8 +149,8 @@ Task<void> InventoryStore::write() {
   if (done.ok()) persisted_ = changes.version;
   if (done.ok()) committed_isr_changes_ = isr_changes;
   for (SavedCount& saved : saved_) {
-    if (saved.count < committed_isr_changes_ && !scope_.stopping() && !std::exchange(saved.is_saving, true))
-      scope_.spawn(save_isr_changes(saved));
+    if (!done.ok() || saved.count >= committed_isr_changes_ || scope_.stopping()) continue;
+    if (!std::exchange(saved.is_saving, true)) scope_.spawn(save_isr_changes(saved));
   }
   if (!done.ok() && last_write_.ok())
     log_warn("server", "failed to write the log inventory, retrying reason={}", done.error().message);
