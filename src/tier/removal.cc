@@ -160,11 +160,11 @@ class RowRemover {
 
   Status keep_stored_candidates(const TableReader& reader, const std::vector<SourceBucket>& stores) {
     std::ranges::sort(candidates_);
-    is_decided_.assign(candidates_.size(), false);
     for (const SourceBucket& bucket : stores) {
       // The lake may have an earlier partition of this name, with another bucket count.
       const bool may_have_one = table_.is_rescaled() || candidate_buckets_.contains(bucket.id.bucket.value);
       if (candidates_.empty() || !may_have_one) continue;
+      is_decided_.assign(candidates_.size(), false);  // A misrouted key can be in two buckets.
       BucketState state = STROM_TRY(reader.read_state(bucket));
       STROM_TRY(read_all(std::move(state.rows), [this](const Batch& rows) { return decide(rows, nullptr); }));
       const auto tiered = tiered_.find(bucket.id);
@@ -209,7 +209,7 @@ class RowRemover {
   std::vector<uint64_t> candidates_;  // the keys of matching lake rows that are yet to be looked for
   std::vector<bool> is_decided_;      // for each of them
   std::set<int32_t> candidate_buckets_;
-  std::vector<uint64_t> kept_;  // those that the servers have, or had at the lake's offsets
+  std::vector<uint64_t> kept_;  // those that the servers have, or may have had at the lake's offsets
   std::set<std::string> kept_partitions_;
 };
 
