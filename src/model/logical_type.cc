@@ -36,7 +36,9 @@ bool LogicalType::cover(std::string_view text) {
   if (kind == Kind::kEnum) {
     if (std::ranges::find(labels, text) != labels.end()) return false;
     // MySQL stores the empty string for an invalid value, and sorts it first.
-    labels.emplace(text.empty() ? labels.begin() : labels.end(), text);
+    const bool is_first = text.empty() && !collation.empty();
+    labels.emplace(is_first ? labels.begin() : labels.end(), text);
+    former_labels += is_first ? 0 : 1;
     return true;
   }
   const size_t point = kind == Kind::kNumeric ? text.find('.') : std::string_view::npos;
@@ -65,6 +67,7 @@ std::string LogicalType::to_json() const {
   if (kind == Kind::kNumeric) json["scale"] = scale;
   if (padded_scale) json["padded_scale"] = *padded_scale;
   if (kind == Kind::kEnum) json["labels"] = json_of(labels);
+  if (former_labels > 0) json["former_labels"] = former_labels;
   return dump_json(json);
 }
 
@@ -81,6 +84,8 @@ Result<LogicalType> LogicalType::parse_json(std::string_view text) {
   if (type.kind == Kind::kNumeric) type.scale = STROM_TRY(object.optional_int32("scale")).value_or(0);
   type.padded_scale = STROM_TRY(object.optional_int32("padded_scale"));
   if (type.kind == Kind::kEnum) type.labels = STROM_TRY(object.texts_or_none("labels"));
+  type.former_labels = std::clamp(STROM_TRY(object.optional_int32("former_labels")).value_or(0), 0,
+                                  static_cast<int32_t>(type.labels.size()));
   for (const int32_t number : {type.length, type.scale, type.padded_scale.value_or(0)}) {
     if (number < 0 || number > kMaxLogicalLength)
       return make_error(kInvalid, "a logical type has the length or scale {}, expected 0 to {}", number,

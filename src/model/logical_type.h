@@ -46,8 +46,10 @@ struct LogicalType {
   int32_t scale = 0;
   std::optional<int32_t> padded_scale = std::nullopt;
   std::vector<std::string> labels = {};  // in their order
+  int32_t former_labels = 0;  // So many of the last ones are unknown to the source, but rows may have them.
 
   Fold fold() const { return Collation::named(collation).fold; }
+  std::vector<std::string> source_labels() const { return {labels.begin(), labels.end() - former_labels}; }
   // Whether values are equal only if their texts are.
   bool has_one_text() const;
   // Whether values are in the order of their texts.

@@ -47,6 +47,17 @@ TEST(LogicalType, ANumericCoversTheDigitsOfEveryValue) {
   }
 }
 
+TEST(LogicalType, ALabelThatOnlyRowsHaveIsNoneOfTheSource) {
+  LogicalType level{.kind = LogicalKind::kEnum, .name = "level", .labels = {"low", "high"}};
+  for (const char* label : {"old", "low", "", "old"}) level.cover(label);
+  EXPECT_EQ(level.labels, (std::vector<std::string>{"low", "high", "old", ""}));
+  EXPECT_EQ(LogicalType::parse_json(level.to_json())->source_labels(),
+            (std::vector<std::string>{"low", "high"}));
+  EXPECT_TRUE(LogicalType::parse_json(R"({"type":"enum","labels":["a"],"former_labels":9})")
+                  ->source_labels()
+                  .empty());
+}
+
 TEST(LogicalType, ACopyFollowsItsColumnsByName) {
   const auto schema = [](const std::vector<std::string>& names) {
     SchemaBuilder builder;

@@ -37,6 +37,12 @@ char32_t base_letter_of(char32_t code, Fold fold) {
   return found != kStroked.end() ? found->second : code;
 }
 
+// These are the combining marks of letters and symbols, and the variation selectors that follow an emoji.
+bool is_ignored_mark(char32_t code) {
+  return (code >= 0x300 && code <= 0x362) || (code >= 0x20d0 && code <= 0x20f0) ||
+         (code >= 0xfe00 && code <= 0xfe0f) || (code >= 0xfe20 && code <= 0xfe26);
+}
+
 // The Unicode Collation Algorithm puts blanks and punctuation before digits, and those before letters.
 std::string with_unicode_order(std::string folded) {
   static constexpr auto kRanks = [] {
@@ -66,7 +72,7 @@ std::string fold_text(std::string_view text, Fold fold) {
         is_ascii || fold == Fold::kAsciiCase ? Utf8Character() : first_character(text);
     if (character.size == 0) {
       folded += ascii_lower(text.front());
-    } else if (fold < Fold::kMarks || character.code < 0x300 || character.code > 0x362) {
+    } else if (fold < Fold::kMarks || !is_ignored_mark(character.code)) {
       const char32_t lower = lower_case_of(character.code);
       append_utf8(folded, fold == Fold::kCase ? lower : base_letter_of(lower, fold));
     }

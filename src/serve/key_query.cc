@@ -96,6 +96,7 @@ struct KeyQuery::State {
     STROM_CO_TRY(prepare(table));
     BoundKeyPlan bound = STROM_CO_TRY(bind_keys(*statement, *plan, table->info(), {context, parameters}));
     const size_t keys = bound.keys.size();
+    const bool has_several_texts = bound.least_rows > 0;
     std::string warning = co_await table->ingest_warning(deadline);
     const std::optional<model::SourcePosition> settled = table->settled();
     // A prefix or an indexed value has any number of rows.
@@ -114,6 +115,8 @@ struct KeyQuery::State {
                rows.code() == ErrorCode::kSchemaNotExist;
     if (outdated) user.refresh(table->info().path);
     if (!rows.ok()) co_return std::move(rows).error();
+    if (settled && has_several_texts && rows->size() > 1 && has_repeated_key(*plan, *rows))
+      doubt = fmt::format("the source of {} is changing the text of a key", table->info().path);
     if (doubt.empty() && settled && rows->size() < wanted_rows &&
         !co_await table->has_settled(*settled, deadline))
       doubt = fmt::format("an unfinished transaction of the source of {} may insert a missing row again",

@@ -170,7 +170,9 @@ Result<Plan> alter_properties(const State& state, const Settings& settings, cons
   descriptor.properties = altered.registration.properties;
   descriptor.custom_properties = altered.registration.custom_properties;
   STROM_TRY(check_lake_locations(settings.options, previous, descriptor));
-  STROM_TRY(validate_table(descriptor, {.max_buckets = settings.max_bucket_num}));
+  // A limit that was lowered since must not stop a pipeline.
+  STROM_TRY(validate_table(
+      descriptor, {.max_buckets = only_describes_source(event) ? INT32_MAX : settings.max_bucket_num}));
   const model::TableOptions options = STROM_TRY(model::TableOptions::parse(descriptor.properties));
   STROM_TRY(check_retention_column(previous.properties, descriptor.properties));
   STROM_TRY(check_options_without_catalog(table, descriptor));

@@ -31,14 +31,21 @@ Pass::Pass(Context& context, Table& table, bool full_speed)
 Millis Pass::time_to_step() const {
   if (table_.following() && !context_.tables.has_reached(table_, position_)) return Millis::max();
   const async::Instant next =
-      full_speed_ || has_batch() ? retry_at_ : std::max(retry_at_, context_.next_query);
+      full_speed_ || has_batch() || finished_ ? retry_at_ : std::max(retry_at_, context_.next_query);
   return std::max(Millis(0), std::chrono::ceil<Millis>(next - worker_.loop().now()));
 }
 
 async::Task<Result<std::optional<Event>>> Pass::step() {
   STROM_CHECK(!ended() && !outcome_, "a pass takes no step after its end");
+  if (finished_) co_return finished_;
   const Status advanced = co_await advance();
   if (!advanced.ok() && advanced.code() != kPassEnded) co_return advanced.error();
+  // ANS-2: rows that were found equal may be those of a commit that the stream has yet to reach.
+  if (kind_ == Kind::kRepair && !ended() && outcome_ &&
+      std::holds_alternative<event::PassFinished>(*outcome_)) {
+    finished_ = std::exchange(outcome_, std::nullopt);
+    position_ = STROM_CO_TRY(co_await context_.tables.ask(&Source::current_position));
+  }
   // A checkpoint in the background may have stopped the table.
   co_return ended() ? std::nullopt : outcome_;
 }

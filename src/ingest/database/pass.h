@@ -92,6 +92,7 @@ class Pass {
   async::Instant retry_at_;
   bool stuck_ = false;
   std::optional<Event> outcome_;
+  std::optional<Event> finished_;  // The outcome of a repair waits here for the stream.
 };
 
 }  // namespace strom::ingest::database

@@ -149,7 +149,9 @@ void Stream::pass_boundary(const SourceEvent& event) {
   for (Table* table : in_transaction_) {
     STROM_CHECK(table->following() || table->open_changes == 0, "a count advances only with its position");
     table->state.count = table->state.count + std::exchange(table->open_changes, 0);
-    if (table->following()) table->mirror.writer().end_transaction();
+    // A key that is inserted again in another bucket may be missing until a cut covers both changes.
+    if (table->following() && !table->mirror.properties().has_respelled_keys())
+      table->mirror.writer().end_transaction();
   }
   const bool has_changes = !in_transaction_.empty();
   if (has_changes) last_change_ = worker_.loop().now();

@@ -13,6 +13,7 @@ namespace {
 
 // The rows of a log table are not read for their scale.
 constexpr int32_t kAssumedScale = 20;
+constexpr size_t kMaxTableLabelBytes = 8 * model::kMaxLabelBytes;
 
 size_t label_bytes(const model::LogicalType& type) {
   size_t bytes = 0;
@@ -61,6 +62,16 @@ model::LogicalType merged_type(model::LogicalType told, const model::LogicalType
   return told;
 }
 
+// The enums of the last columns become kOther if the table's descriptor could not hold all labels.
+void limit_labels(std::map<int32_t, model::LogicalType>& columns) {
+  size_t bytes = 0;
+  for (auto& [id, type] : columns) {
+    bytes += label_bytes(type);
+    if (bytes > kMaxTableLabelBytes && type.kind == Logical::kEnum)
+      type = {Logical::kOther, type.to_string(), type.collation};
+  }
+}
+
 }  // namespace
 
 void TargetProperties::open(client::SourceWriter& writer) {
@@ -80,6 +91,17 @@ void TargetProperties::open(client::SourceWriter& writer) {
     if (const model::LogicalTypePtr type = model::logical_type_of(target, column))
       columns_[column.id] = *type;
   }
+  note_key();
+}
+
+// A numeric counts before any row has a fraction, because the next one may.
+void TargetProperties::note_key() {
+  const model::Schema& schema = writer_->table().schema;
+  has_respelled_keys_ = std::ranges::any_of(schema.primary_key(), [&](const std::string& name) {
+    const auto found = columns_.find(schema.find(name)->id);
+    return found != columns_.end() &&
+           (!found->second.has_one_text() || found->second.kind == Logical::kNumeric);
+  });
 }
 
 async::Task<Status> TargetProperties::follow(SourceName name, const std::vector<SourceColumn>& described,
@@ -122,6 +144,8 @@ async::Task<Status> TargetProperties::follow(SourceName name, const std::vector<
   std::erase_if(columns_, [&](const auto& entry) {
     return std::ranges::count(all, entry.first, &model::Column::id) == 0;
   });
+  limit_labels(columns_);
+  note_key();
   if (!unmeasured.empty()) STROM_CO_TRY(co_await measure(std::move(unmeasured)));
   co_return co_await store();
 }

@@ -27,6 +27,8 @@ class TargetProperties {
   async::Task<Status> follow(SourceName name, const std::vector<SourceColumn>& described,
                              const ColumnLinks& links, Facts facts);
 
+  // Whether the source takes keys of different texts for the same, so that one key can change its bucket.
+  bool has_respelled_keys() const { return has_respelled_keys_; }
   // Whether an enum lacks a label of this row, which `mapper` has yet to convert.
   bool lacks_label(const SourceRow& row, const RowMapper& mapper);
   // Makes the types cover such a row. If it returns true, store() must precede the row's write.
@@ -39,6 +41,7 @@ class TargetProperties {
     size_t position;  // in the target
   };
 
+  void note_key();
   const std::vector<Growing>& growing();
   async::Task<Status> measure(std::vector<model::Column> numerics);
   model::Properties wanted() const;
@@ -46,6 +49,7 @@ class TargetProperties {
   Worker& worker_;
   client::SourceWriter* writer_ = nullptr;
   std::string source_name_;
+  bool has_respelled_keys_ = false;
   model::Properties stored_;                       // only those that this class keeps
   std::map<int32_t, model::LogicalType> columns_;  // by ID
   std::vector<Growing> growing_;                   // the numerics and enums among them

@@ -47,6 +47,8 @@ Result<KeyTableName> table_of(const KeyStatement& statement, const KeyQueryConte
 Result<KeyPlan> plan_keys(const KeyStatement& statement, const model::TableInfo& table, SqlDialect dialect);
 Result<BoundKeyPlan> bind_keys(const KeyStatement& statement, const KeyPlan& plan,
                                const model::TableInfo& table, const KeyBindings& bindings);
+// Whether two of the rows have the same primary key in different texts. `plan` reads by that key.
+bool has_repeated_key(const KeyPlan& plan, const std::vector<format::RowValue>& rows);
 // Filters, sorts, limits and projects the rows that were found, which have all columns of the table.
 Status finish_rows(const KeyStatement& statement, const KeyPlan& plan, const model::TableInfo& table,
                    const BoundKeyPlan& bound, std::vector<format::RowValue>& rows);

@@ -1,6 +1,7 @@
 // What a KeyPlan does in each execution.
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "pgwire/logical_values.h"
 #include "serve/keys/logical_columns.h"
@@ -150,6 +151,22 @@ Result<BoundKeyPlan> bind_keys(const KeyStatement& statement, const KeyPlan& pla
   bound.keys = STROM_TRY(all_keys(parts));
   if (may_miss) bound.least_rows = wanted;
   return bound;
+}
+
+bool has_repeated_key(const KeyPlan& plan, const std::vector<RowValue>& rows) {
+  std::set<std::vector<std::string>> keys;
+  for (const RowValue& row : rows) {
+    std::vector<std::string> key;
+    key.reserve(plan.key_conditions.size());
+    for (const size_t condition : plan.key_conditions) {
+      const Value& value = row.fields[plan.compared[condition]];
+      const model::LogicalTypePtr& type = plan.logical[condition];
+      key.push_back(type != nullptr ? comparison_text(*type, value.get<std::string>())
+                                    : format::debug_text(value));
+    }
+    keys.insert(std::move(key));
+  }
+  return keys.size() < rows.size();
 }
 
 Status finish_rows(const KeyStatement& statement, const KeyPlan& plan, const model::TableInfo& table,

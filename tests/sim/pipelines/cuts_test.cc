@@ -33,7 +33,8 @@ class CutScenario {
       if (kind < 60) transact();
       if (kind >= 60 && kind < 64) pipes_.break_something();
       if (kind == 64) ++database_.restarts;
-      if (kind > 64) read_cut(world_.chance(0.5) ? Use::kStatement : Use::kTiering);
+      if (kind == 65) reload();
+      if (kind > 65) read_cut(world_.chance(0.5) ? Use::kStatement : Use::kTiering);
       pipes_.wait(Millis(world_.random(0, world_.chance(0.1) ? 2000 : 60)));
     }
     pipes_.heal();
@@ -79,12 +80,13 @@ class CutScenario {
     if (world_.chance(0.7)) pipes_.sync().value();
   }
 
-  // One transaction changes all tables. Some are longer than what the worker reads at once.
-  void transact() {
+  // One transaction changes all other tables. Some are longer than what the worker reads at once.
+  void transact(std::string_view skipped = {}) {
     using Kind = ingest::SourceEvent::Kind;
     ModelDatabase::Transaction joined;
     State& state = history_.empty() ? history_[0] : (history_[database_.end] = history_.rbegin()->second);
     for (auto& [name, table] : database_.tables) {
+      if (name == skipped) continue;
       std::vector<ingest::SourceEvent> events;
       for (uint64_t changes = world_.random(1, world_.chance(0.1) ? 30 : 3); changes > 0; --changes) {
         const int64_t value = next_value_++;
@@ -102,6 +104,30 @@ class CutScenario {
       database_.log.pop_back();
     }
     database_.log.push_back(std::move(joined));
+  }
+
+  // A table is truncated and soon gets the same rows again. The stream lags, so the repair may find nothing
+  // to change.
+  void reload() {
+    ModelTable& table = database_.tables.at("branches");
+    const State full = history_.rbegin()->second;
+    std::vector<ingest::SourceEvent> events;
+    for (const auto& [key, row] : table.rows)
+      events.push_back({.kind = ingest::SourceEvent::Kind::kUpsert, .row = {row}});
+    (history_[database_.end] = full)["branches"].clear();
+    table.rows.clear();
+    database_.log_doubt(table, {ingest::Doubt::Kind::kTruncated, "the source table was truncated"});
+    database_.streamed_end = database_.end;
+    transact("branches");
+    pipes_.wait(Millis(world_.random(0, 1500)));
+    database_.streamed_end = database_.end;
+    State state = history_.rbegin()->second;
+    state["branches"] = full.at("branches");
+    history_[database_.end] = std::move(state);
+    database_.write(table, std::move(events), true);
+    pipes_.wait(Millis(world_.random(0, 1500)));
+    read_cut(Use::kStatement);
+    database_.streamed_end = UINT64_MAX;
   }
 
   // A statement names its first table's cut for the others. Tiering gets each table's commit.

@@ -40,6 +40,7 @@ struct ModelDatabase {
   int64_t server = 1;
   int64_t restarts = 0;  // Each breaks all connections.
   bool is_down = false;
+  ingest::LogPosition streamed_end = UINT64_MAX;  // The stream lags, and has nothing past this position.
   int64_t next_id = 1;
 
   int64_t slot = 0;  // It is 0 without one, and grows with each new slot.

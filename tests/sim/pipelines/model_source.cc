@@ -178,13 +178,13 @@ Result<std::vector<SourceEvent>> ModelSource::next_events(Millis, size_t) {
   STROM_TRY(check_connection());
   auto next =
       std::ranges::lower_bound(database_.log, streamed_.value(), {}, &ModelDatabase::Transaction::commit);
-  for (; next != database_.log.end(); ++next) {
+  const LogPosition end = std::min(database_.end, database_.streamed_end);
+  for (; next != database_.log.end() && next->commit < end; ++next) {
     for (const SourceEvent& event : next->events)
       pending_.emplace_back(event).position = next->commit + offset();
     pending_.push_back({.position = (streamed_ = next->commit + 2).value() + offset()});
   }
-  if (*streamed_ < database_.end)
-    pending_.push_back({.position = (streamed_ = database_.end).value() + offset()});
+  if (*streamed_ < end) pending_.push_back({.position = (streamed_ = end).value() + offset()});
   std::vector<SourceEvent> events;
   for (uint64_t room = database_.world.random(0, 24); room > 0 && !pending_.empty(); --room) {
     events.push_back(std::move(pending_.front()));
