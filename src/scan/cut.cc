@@ -83,9 +83,17 @@ Error Cut::lose(const model::TablePath& table, std::string_view reason) {
 
 Status Cut::read_without(const Source& source, const model::TablePath& table, std::string_view reason) {
   if (is_transaction_) return lose(table, reason);
-  if (source.warn && !use_of(table).has_warned.exchange(true))
-    source.warn(fmt::format("the statement may see two states of {}, because {}", table, reason));
+  warn(source, table, fmt::format("the statement may see two states of {}, because {}", table, reason));
   return {};
+}
+
+void Cut::warn(const Source& source, const model::TablePath& table, std::string text) {
+  std::unique_lock lock(mutex_);
+  TableUse& use = uses_[table];
+  if (use.warning.empty()) use.warning = std::move(text);
+  if (use.warning.empty() || !source.warn || use.has_warned.exchange(true)) return;
+  lock.unlock();
+  source.warn(use.warning);
 }
 
 }  // namespace strom::scan

@@ -35,7 +35,8 @@ class Cut {
     kRemovalTime = 'r',  // of the last erasure in its lake
     kPurgeTime = 'u',
     kLakeSnapshot = 'l',  // which `$lake` reads
-    kPartitionId = 'p',   // Its subject is the table's name, a slash and the partition's name.
+    kAwaited = 'f',  // It has reached after(). Its subject is the table's name and a checksum of that text.
+    kPartitionId = 'p',  // Its subject is the table's name, a slash and the partition's name.
     // The subject of these is a bucket.
     kStart = 'b',
     kEnd = 'e',
@@ -58,6 +59,7 @@ class Cut {
     std::atomic<bool> is_named_once = false;
     std::atomic<bool> reads_changelog = false;
     std::atomic<bool> shares_rows = false;  // The first read of each KV store is kept for the other scans.
+    std::string warning;                    // Cut::warn() keeps the first one here, under the cut's mutex.
     std::atomic<bool> has_warned = false;
     std::atomic<bool> has_pipeline_warning = false;  // The user knows that it may differ from its source.
     std::mutex loading;                              // It guards the two members below.
@@ -102,6 +104,9 @@ class Cut {
   void mark_changed_types() { has_changed_types_ = true; }
   bool has_changed_types() const { return has_changed_types_; }
   bool take_changed_types() { return has_changed_types_.exchange(false); }
+  // Gives a table's first warning once. If `source` shows none, as while a query is only planned, a later
+  // call gives it, for which `text` may be empty.
+  void warn(const Source& source, const model::TablePath& table, std::string text = {});
   // For a table that can have no cut. A statement goes on with a warning, and a transaction loses its cut.
   Status read_without(const Source& source, const model::TablePath& table, std::string_view reason);
 

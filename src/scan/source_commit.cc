@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/crc32c.h"
 #include "base/quantity.h"
 #include "client/ingest.h"
 #include "model/logical_type.h"
@@ -59,7 +60,11 @@ class CommitFixer {
 
   Status run() {
     using State = model::CutAnswer::State;
-    if (buckets_.empty()) return {};
+    // An earlier statement of a transaction may have fixed the buckets before the awaited position.
+    const bool awaits = cut_.is_transaction() && !cut_.after().empty();
+    const std::string awaited =
+        awaits ? fmt::format("{}/{}", table_.path, crc32c(as_bytes(cut_.after()))) : "";
+    if (buckets_.empty() && (!awaits || cut_.find(Cut::Fact::kAwaited, awaited))) return {};
     if (cut_.find(Cut::Fact::kCommit, "")) return give_up("the coordinator is unavailable");
     const Result<model::CutAnswer> answer = agreed_answer();
     if (!answer.ok()) {
@@ -68,9 +73,13 @@ class CommitFixer {
       cut_.fix(Cut::Fact::kCommit, "", model::kNoCut);
       return give_up("the coordinator is unavailable");
     }
-    if (answer->state == State::kPlain) return {};
+    // Only a coordinator without cuts calls a pipeline's table plain.
+    if (answer->state == State::kPlain)
+      return answer->warning ? give_up("the coordinator has an earlier release") : Status();
     if (answer->state == State::kExpired && cut_.is_transaction())
       return cut_.lose(table_.path, "the coordinator no longer knows that commit of its source");
+    if (awaits) cut_.fix(Cut::Fact::kAwaited, awaited, 1);
+    if (buckets_.empty()) return {};
     if (answer->state == State::kExpired)
       return give_up("the coordinator no longer knows the one of its other tables");
     if (answer->logical_types != model::logical_types_checksum(table_.custom_properties)) {
@@ -168,9 +177,8 @@ class CommitFixer {
       for (const auto& [id, end] : STROM_TRY(parts_.reader().ends(buckets_)))
         cut_.fix(Cut::Fact::kEnd, subject_of(id), end.value);
     }
-    Cut::TableUse& use = cut_.use_of(table_.path);
-    if (is_of_pipeline && use.has_pipeline_warning.exchange(true)) return {};
-    if (parts_.source().warn && !use.has_warned.exchange(true)) parts_.source().warn(text);
+    if (is_of_pipeline && cut_.use_of(table_.path).has_pipeline_warning.exchange(true)) return {};
+    cut_.warn(parts_.source(), table_.path, text);
     return {};
   }
 

@@ -41,6 +41,7 @@ class CutFixer {
         listing_(listing) {}
 
   Status run() {
+    cut_.warn(parts_.source(), table_.path);
     STROM_TRY(check_erasures());
     if (table_.is_partitioned()) STROM_TRY(fix_partitions());
     STROM_TRY(fix_source_commit(parts_, listing_));

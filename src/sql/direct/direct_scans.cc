@@ -124,8 +124,11 @@ std::optional<std::string> DirectScans::replacement(const TableReference& refere
   if (phase_ != Phase::kRun || !reference.is_plain() || !scans_.contains(table.path)) return std::nullopt;
   const auto [known, added] = replacements_.try_emplace(table.path);
   if (added) {
+    std::atomic<bool>& has_warned = catalog_.cut()->use_of(table.path).has_warned;
+    const bool had_warned = has_warned;
     auto planned = plan_replacement(reference, context);
     if (planned.ok()) known->second = *std::move(planned);
+    if (!known->second) has_warned = had_warned;  // The plan's warnings were dropped with it.
   }
   replaced_any_ |= known->second.has_value();
   return known->second;
