@@ -153,6 +153,8 @@ Result<TableReference> SqlCatalog::require(const std::string& name) {
 }
 
 Result<std::optional<TableInfo>> SqlCatalog::fetch(const TablePath& path) const {
+  if (shared_expander_ != nullptr && shared_expander_->reader() != nullptr)
+    return shared_expander_->reader()->find(path);
   const auto get = [&](const TablePath& exact) { return source_.ask(&Admin::table, exact); };
   auto table = get(path);
   const bool denied = table.code() == ErrorCode::kAuthorization;  // as is a name in the wrong case
@@ -279,6 +281,7 @@ void SqlCatalog::forget_failure() {
 }
 
 void SqlCatalog::forget_tables() {
+  expander_.begin_statement();
   const std::lock_guard lock(mutex_);
   tables_.clear();
 }

@@ -143,7 +143,7 @@ class SqlCatalog {
   std::set<std::string> warnings_;
   IngestWarnings ingest_warnings_{source_};
   SessionViews session_views_{source_};
-  ViewExpander expander_{source_};
+  ViewExpander expander_{source_, *this};
 };
 
 }  // namespace strom::sql

@@ -176,7 +176,8 @@ struct ViewExpander::Checker {
   std::unique_ptr<DuckdbSession> session;
 };
 
-ViewExpander::ViewExpander(const scan::Source& source) : source_(source) {}
+ViewExpander::ViewExpander(const scan::Source& source, SqlCatalog& session)
+    : source_(source), session_(session) {}
 ViewExpander::~ViewExpander() = default;
 
 void ViewExpander::begin_statement() {
@@ -186,7 +187,12 @@ void ViewExpander::begin_statement() {
   checker_->catalog.begin_statement();
 }
 
+void ViewExpander::set_for_query(bool is_for_query) {
+  if (open_.empty() && std::exchange(is_for_query_, is_for_query) != is_for_query) begin_statement();
+}
+
 Result<std::string> ViewExpander::query_of(const model::NamedView& view) {
+  set_for_query(true);
   // The checker asks while it binds a view, whose sources have been expanded before.
   const bool for_checker = !open_.empty();
   if (for_checker && !expansions_.contains(view.path)) return foreign_source({view.path.to_string()});
@@ -201,6 +207,7 @@ Result<std::string> ViewExpander::query_of(const model::NamedView& view) {
 }
 
 Result<std::vector<model::StoredView::Column>> ViewExpander::columns_of(const model::NamedView& view) {
+  set_for_query(false);
   const Expansion& expansion = *STROM_TRY(expansion_of(view));
   const std::vector<size_t> found = STROM_TRY(find_view_columns(view, expansion.columns, expansion.has_star));
   std::vector<model::StoredView::Column> columns = view.view.columns;
@@ -209,6 +216,7 @@ Result<std::vector<model::StoredView::Column>> ViewExpander::columns_of(const mo
 }
 
 Result<model::StoredView> ViewExpander::complete(model::NamedView view) {
+  set_for_query(false);
   auto expanded = expand(view);
   expansions_.clear();
   Expansion expansion = STROM_TRY(std::move(expanded));

@@ -31,14 +31,20 @@ struct SessionMacros {
   std::set<std::string> callers;  // These are DuckDB's own macros that call a function of such a name.
 };
 
+class SqlCatalog;
+
 class ViewExpander {
  public:
-  explicit ViewExpander(const scan::Source& source);
+  ViewExpander(const scan::Source& source, SqlCatalog& session);
   ~ViewExpander();
 
   void begin_statement();
   const SessionMacros& macros() const { return macros_; }
   void set_macros(SessionMacros macros) { macros_ = std::move(macros); }
+
+  // Returns the catalog that has the tables of the views being expanded, or null if no query will read them.
+  // An expansion names columns by their positions, so it needs the very schemas that the query sees.
+  SqlCatalog* reader() const { return is_for_query_ ? &session_ : nullptr; }
 
   // Returns the query that replaces the view's name. The errors have the codes of query_errors.h.
   Result<std::string> query_of(const model::NamedView& view);
@@ -59,6 +65,7 @@ class ViewExpander {
     size_t sources = 0;
   };
 
+  void set_for_query(bool is_for_query);
   Result<const Expansion*> expansion_of(const model::NamedView& view);
   Result<Expansion> expand(const model::NamedView& view);
   Result<Expansion> expand_query(const model::NamedView& view);
@@ -66,6 +73,8 @@ class ViewExpander {
   Result<std::string> avoid_macros(const Expansion& expansion);
 
   const scan::Source& source_;
+  SqlCatalog& session_;
+  bool is_for_query_ = false;
   std::unique_ptr<Checker> checker_;  // The first view starts it.
   SessionMacros macros_;
   std::map<model::TablePath, Expansion> expansions_;  // of the running statement
