@@ -1,4 +1,6 @@
 // strom lake snapshots: lists the snapshots of a table's lake table.
+#include <algorithm>
+
 #include "cli/admin/lake_commands.h"
 #include "cli/output/listing.h"
 #include "cli/output/row_sink.h"
@@ -23,7 +25,12 @@ Status run_lake_snapshots(const SnapshotsArguments& arguments, Session& session)
   const scan::Source source = STROM_TRY(query_source(session, arguments.server, arguments.lake));
   const scan::LakeSnapshotList list = STROM_TRY(scan::list_lake_snapshots(source, table));
   Json json = Json::array();
-  TextTable text({"snapshot", "committed", "operation", "writer", "records", "registered"});
+  const bool has_positions = std::ranges::any_of(list.snapshots, [](const lake::SnapshotSummary& snapshot) {
+    return !snapshot.source_position.empty();
+  });
+  std::vector<std::string> heading{"snapshot", "committed", "operation", "writer", "records", "registered"};
+  if (has_positions) heading.emplace_back("source position");
+  TextTable text(std::move(heading));
   for (const lake::SnapshotSummary& snapshot : list.snapshots) {
     const model::Timestamp time(snapshot.time_ms);
     const char* writer = snapshot.tiering ? "tiering" : "other";
@@ -34,11 +41,18 @@ Status run_lake_snapshots(const SnapshotsArguments& arguments, Session& session)
                     {"writer", writer},
                     {"records", snapshot.records ? Json(*snapshot.records) : Json()},
                     {"registered", registered}});
-    text.add({std::to_string(snapshot.id), time_text(time), snapshot.operation, writer,
-              snapshot.records ? std::to_string(*snapshot.records) : "", registered ? "yes" : ""});
+    if (!snapshot.source_position.empty()) json.back()["source_position"] = snapshot.source_position;
+    std::vector<std::string> row{std::to_string(snapshot.id),
+                                 time_text(time),
+                                 snapshot.operation,
+                                 writer,
+                                 snapshot.records ? std::to_string(*snapshot.records) : "",
+                                 registered ? "yes" : ""};
+    if (has_positions) row.push_back(snapshot.source_position);
+    text.add(std::move(row));
   }
   if (arguments.output == Output::kJson) return print_json(json);
-  return write_out(stdout, text.take({true, false, false, false, true, false}));
+  return write_out(stdout, text.take({true, false, false, false, true, false, false}));
 }
 
 }  // namespace

@@ -78,6 +78,8 @@ class IcebergTable final : public columnar::LakeTable {
       if (summary.contains("operation")) found.operation = summary.at("operation");
       if (summary.contains("total-records")) found.records = parse_integer(summary.at("total-records"));
       if (snapshot->is_tiering()) found.tiering = snapshot->tiering();
+      if (summary.contains(lake::kSourcePositionProperty))
+        found.source_position = summary.at(lake::kSourcePositionProperty);
       if (!visit(std::move(found))) break;
       snapshot = metadata->snapshot(snapshot->parent);
     }

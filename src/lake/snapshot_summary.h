@@ -16,6 +16,7 @@ struct SnapshotSummary {
   // The rows in its data files, which include deleted and replaced ones until a compaction.
   std::optional<int64_t> records = std::nullopt;
   std::optional<TieringSnapshot> tiering = std::nullopt;  // set if a tiering service committed it
+  std::string source_position = {};                       // kSourcePositionProperty, or empty
 };
 
 }  // namespace strom::lake

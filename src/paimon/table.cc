@@ -91,7 +91,7 @@ Status Table::visit_history(const std::function<bool(lake::SnapshotSummary)>& vi
     std::string kind = members.has("commitKind") ? to_lower(members.text("commitKind")) : "";
     const int64_t id = snapshot->id;
     if (!visit({id, snapshot->time_ms, std::move(kind), members.optional_int64("totalRecordCount", kNumbers),
-                snapshot->tiering()}) ||
+                snapshot->tiering(), snapshot->source_position}) ||
         id == 1)
       break;
     snapshot = STROM_TRY(directory_->snapshot(id - 1));

@@ -1,5 +1,6 @@
 """A statement reads all tables of a pipeline at one commit of the source, and so does a named lake snapshot."""
 
+import itertools
 import json
 import random
 import signal
@@ -15,7 +16,7 @@ from cluster import Cluster
 from http_api import Api
 from iceberg_readers import Reader, metadata_file
 from ingest_fixtures import INGEST_OPTIONS, repeating
-from mirrored import POSTGRES, new_mirror, on
+from mirrored import MYSQL, POSTGRES, new_mirror, on
 from postgres_port import failure
 from replica_site import fetch, ingest_server, port  # noqa: F401 (registers the fixture)
 
@@ -122,6 +123,24 @@ def test_a_key_that_a_transaction_deletes_and_inserts_again_never_misses(mirror)
             assert fetch(strom, "SELECT count(*) FROM t") == [(5000,)]
 
 
+@on(MYSQL[0])
+def test_a_key_whose_case_changes_never_misses(mirror):
+    keys = [f"key{number}" for number in range(40)]
+    mirror.execute(
+        "CREATE TABLE t (k varchar(9) COLLATE utf8mb4_general_ci PRIMARY KEY, v int)",
+        "INSERT INTO t VALUES " + ", ".join(f"('{key}', 0)" for key in keys),
+    )
+    mirror.start(buckets=16)
+    turns = itertools.cycle(keys)
+    change = "UPDATE t SET k = if(v %% 2 = 0, upper(k), lower(k)), v = v + 1 WHERE k = %s"
+    with mirror.connect() as source, port(mirror) as strom:
+        for version in range(80):
+            key = next(turns)
+            source.cursor().execute(change, [key])
+            while (found := fetch(strom, "SELECT v FROM t WHERE k = %s", key)) != [(version // len(keys) + 1,)]:
+                assert found == [(version // len(keys),)]
+
+
 def test_a_reader_waits_for_a_position(mirror):
     with Bank(mirror) as bank, port(mirror) as strom:
         for _ in range(10):
@@ -154,6 +173,51 @@ def test_a_position_covers_the_columns_that_were_added_before_it(mirror):
             assert fetch(strom, f"SELECT sum(n{number}) FROM tellers") == [(62.5,)]
 
 
+@on(*POSTGRES)
+def test_a_transaction_refuses_a_position_after_its_commit(mirror):
+    with Bank(mirror) as bank, port(mirror) as strom:
+        for table in ("accounts", "tellers"):
+            strom.execute("BEGIN ISOLATION LEVEL REPEATABLE READ")
+            fetch(strom, "SELECT sum(v) FROM accounts")
+            bank.transact()
+            strom.execute(f"SET strom.after = '{mirror.name}={bank.position()}'")
+            assert "before its first query" in failure(strom, f"SELECT sum(v) FROM {table}")[1]
+            strom.execute("ROLLBACK")
+        strom.execute(f"SET strom.after = '{mirror.name}={bank.position()}'")
+        strom.execute("BEGIN ISOLATION LEVEL REPEATABLE READ")
+        for _ in range(2):
+            assert fetch(strom, "SELECT sum(v) FROM accounts") == [(bank.total,)]
+
+
+@on(*POSTGRES)
+def test_a_view_keeps_its_columns_while_its_table_gains_one(mirror):
+    with Bank(mirror) as bank, port(mirror) as strom:
+        view = "CREATE VIEW doubled AS SELECT *, id * 2 AS twice FROM tellers"
+        cli.strom(mirror.target, "sql", "--write", "--database", mirror.name, view)
+        for number in range(6):
+            mirror.execute(f"ALTER TABLE tellers ADD COLUMN n{number} int", f"UPDATE tellers SET n{number} = 1")
+            strom.execute(f"SET strom.after = '{mirror.name}={bank.position()}'")
+            assert fetch(strom, "SELECT sum(twice) FROM doubled") == [(2450,)]
+        strom.execute("BEGIN ISOLATION LEVEL REPEATABLE READ")
+        assert fetch(strom, "SELECT sum(twice) FROM doubled") == [(2450,)]
+        mirror.execute("ALTER TABLE tellers ADD COLUMN late int", "UPDATE tellers SET late = 1")
+        mirror.sync()
+        assert fetch(strom, "SELECT sum(twice) FROM doubled") == [(2450,)]
+
+
+@on(POSTGRES[0])
+def test_every_way_of_planning_a_scan_warns_if_it_has_no_commit(mirror):
+    mirror.add_table("t", rows=100)
+    options = ["table.datalake.enabled=true", "table.datalake.freshness=1h", "table.changelog.image=WAL"]
+    mirror.start(*(word for option in options for word in ("--set", option)))
+    with port(mirror) as strom:
+        for query in ("SELECT sum(v) FROM t", "SELECT id FROM t ORDER BY v LIMIT 3", "SELECT count(*) FROM t"):
+            strom.warnings.clear()
+            fetch(strom, query)
+            printed = cli.run(mirror.target, "sql", "--database", mirror.name, query).stderr
+            assert (printed.count("at one commit"), str(strom.warnings).count("at one commit")) == (1, 1), query
+
+
 def named_snapshots(location):
     snapshots = json.loads(metadata_file(location).read_text())["snapshots"]
     return {one["snapshot-id"]: one["summary"].get("strom.source.position") for one in snapshots}
@@ -180,6 +244,10 @@ def test_a_lake_snapshot_has_the_source_at_the_position_that_it_names(mirror):
                 commits = [total for lsn, total in bank.totals.items() if lsn <= lsn_number(position)]
                 assert sum(row["v"] for row in rows) == max(commits, default=0)
                 checked += 1
+                listing = ["lake", "snapshots", f"{mirror.name}.{table}"]
+                listed = json.loads(cli.strom(mirror.target, *listing, "--output", "json"))
+                assert position in [one.get("source_position") for one in listed]
+                assert position in cli.strom(mirror.target, *listing)
     assert checked >= 2
 
 
