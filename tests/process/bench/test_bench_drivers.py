@@ -176,6 +176,14 @@ def test_size_benchmark_checks_every_answer(drive, capsys):
     assert printed.count("| The next 20 keys;") == 2 and "| All queries |" in printed and "failed" not in printed
 
 
+@pytest.mark.full
+def test_replica_benchmark_checks_every_answer(drive, capsys):
+    with pytest.raises(SystemExit):
+        drive("replica.py", "--scale", 0.01, "--pairs", 1, "--seconds", 1)
+    printed = capsys.readouterr().out
+    assert "| Queries with equal answers | 22 of 22 |" in printed and printed.count("\n| ") == 4
+
+
 def test_filling_ends_although_the_kernel_keeps_more_memory_free(monkeypatch):
     reserve, steps = 2 * memory.LEFT_FREE, []
     monkeypatch.setattr(memory, "free", lambda: reserve)
