@@ -1,6 +1,8 @@
 #include "sql/type_warnings.h"
 
+#include "base/contains.h"
 #include "model/logical_type.h"
+#include "pgwire/logical_values.h"
 #include "sql/postgres/tokens.h"
 
 namespace strom::sql {
@@ -18,34 +20,104 @@ bool reads_column(const SqlTokens& tokens, const std::string& column) {
   return false;
 }
 
-// Whether the column is beside an operator that treats its converted value otherwise than the source does.
-bool is_compared_otherwise(const SqlTokens& tokens, const std::string& column,
-                           const model::LogicalType& type) {
-  using enum model::LogicalType::Kind;
-  // An index before the first token wraps around.
-  const auto is = [&](size_t i, std::string_view words) {
-    return i < tokens.size() && postgres::lists_word(words, tokens[i].word);
-  };
-  const auto is_text = [&](size_t i) {
-    return i < tokens.size() && tokens[i].kind == SqlToken::Kind::kString && !is(i + 1, "::");
-  };
-  const bool is_collated = !type.collation.empty();
-  for (size_t i = 0; i < tokens.size(); ++i) {
-    if (!tokens[i].is_word() || !equal_ignoring_case(tokens[i].name(), column)) continue;
-    const size_t before = is(i - 1, ".") ? i - 3 : i - 1;
-    const bool has_range = is(i + 1, "< > <= >= BETWEEN") || is(before, "< > <= >=");
-    const bool has_equality = is(i + 1, "= <> != IN") || is(before, "= <> !=");
-    const bool has_extreme = is(before, "(") && is(before - 1, "MIN MAX") && is(i + 1, ")");
-    const bool is_sorted =
-        has_range || has_extreme || (is(before, "BY") && is(before - 1, "ORDER") && !is(i + 1, "-> ->> ::"));
-    const bool meets_text = is_text(i + 2) || is_text(before - 1);
-    if (type.kind == kEnum
-            ? (is_collated ? has_extreme || (has_range && !meets_text) : has_range && meets_text)
-            : (type.kind == kOther && is_sorted) || (type.kind == kJsonb && (is_sorted || has_equality)))
-      return true;
+// Finds the places where DuckDB's operators treat a converted column otherwise than its source does. It only
+// sees tokens, so it may warn needlessly, and misses a comparison of an alias with another column.
+class ComparisonSearch {
+ public:
+  ComparisonSearch(const SqlTokens& tokens, const model::LogicalType& type) : tokens_(tokens), type_(type) {}
+
+  bool finds(const std::string& column) {
+    if (!reads_column(tokens_, column)) return false;
+    for (size_t i = 0; i < tokens_.size(); ++i)
+      removes_duplicates_ |= is(i, "DISTINCT UNION INTERSECT EXCEPT") && !is(i + 1, "ALL FROM");
+    std::vector<std::string_view> outer;
+    for (size_t i = 0; i < tokens_.size(); ++i) {
+      if (is(i, "(")) outer.push_back(clause_);
+      if (is(i, ")") && !outer.empty()) {
+        clause_ = outer.back();
+        outer.pop_back();
+      }
+      if (is(i, "SELECT FROM WHERE ON USING HAVING QUALIFY GROUP PARTITION ORDER SET") &&
+          !is(i - 1, "DISTINCT"))
+        clause_ = tokens_[i].word;
+      if (is_text(i)
+              ? is_misread(i)
+              : tokens_[i].is_word() && equal_ignoring_case(tokens_[i].name(), column) && is_misused(i))
+        return true;
+    }
+    return false;
   }
-  return false;
-}
+
+ private:
+  using enum model::LogicalType::Kind;
+  static constexpr std::string_view kRanges = "< > <= >= BETWEEN";
+
+  // An index before the first token wraps around.
+  bool is(size_t i, std::string_view words) const {
+    return i < tokens_.size() && postgres::lists_word(words, tokens_[i].word);
+  }
+  bool is_text(size_t i) const {
+    return i < tokens_.size() && tokens_[i].kind == SqlToken::Kind::kString && !is(i + 1, "::");
+  }
+  // Whether the operand that has these tokens is ordered against another.
+  bool is_ordered(size_t first, size_t last) const {
+    return is(last + 1, kRanges) || is(first - 1, kRanges) ||
+           (is(last + 1, "NOT") && is(last + 2, "BETWEEN")) ||
+           (is(first - 1, "AND") && is(first - 3, "BETWEEN")) ||
+           (is(first - 1, "(") && is(first - 2, "GREATEST LEAST"));
+  }
+
+  // A constant counts wherever it is, because the column may have an alias there.
+  bool is_misread(size_t at) const {
+    const std::string_view quoted = tokens_[at].text;
+    const std::string_view text = quoted.substr(1, std::max<size_t>(quoted.size(), 2) - 2);
+    if (type_.kind == kChar) {
+      const size_t length = text.find_last_not_of(' ') + 1;
+      return length < text.size() &&
+             std::cmp_less_equal(count_characters(text.substr(0, length)), type_.length) &&
+             !is(at - 1, "||") && !is(at + 1, "||") &&
+             text.find_first_not_of(" ,;:-|/") != std::string_view::npos;
+    }
+    if (type_.kind == kNumeric) {
+      const Result<std::string> number = pgwire::canonical_text(type_, text);
+      model::LogicalType wider{.kind = kNumeric, .scale = std::min(type_.scale, model::kMaxComputedScale)};
+      return number.ok() && wider.cover(*number);
+    }
+    if (type_.kind != kEnum) return false;
+    const bool is_label = contains(type_.labels, text);
+    if (type_.collation.empty()) return is_label && is_ordered(at, at);
+    return !is_label && std::ranges::any_of(type_.labels, [&](const std::string& label) {
+      return model::fold_text(label, type_.fold()) == model::fold_text(text, type_.fold());
+    });
+  }
+
+  bool is_misused(size_t at) const {
+    const size_t first = is(at - 1, ".") ? at - 2 : at;
+    const bool has_range = is_ordered(first, at);
+    const bool has_extreme = is(first - 1, "(") && is(first - 2, "MIN MAX") && is(at + 1, ")");
+    const bool meets_text = is_text(at + 2) || is_text(first - 2);
+    if (type_.kind == kEnum)
+      return type_.collation.empty() ? has_range && meets_text : has_extreme || (has_range && !meets_text);
+    if (type_.kind == kChar) {
+      const size_t like = is(at + 1, "NOT") ? at + 2 : at + 1;
+      return is(like, "LIKE ILIKE") && !(is_text(like + 1) && tokens_[like + 1].text.ends_with("%'"));
+    }
+    if (type_.kind != kJsonb && type_.kind != kOther) return false;
+    if (is(at + 1, "->") && is(at + 3, kRanges)) return true;
+    if (is(at + 1, "-> ->> ::") || (is(at + 1, "IS") && !is(at + 2, "DISTINCT") && !is(at + 3, "DISTINCT")) ||
+        (is(first - 1, "(") && first > 1 &&
+         (is(first - 2, "CAST") || tokens_[first - 2].word.starts_with("JSON"))))
+      return false;
+    if (has_range || has_extreme || clause_ == "ORDER") return true;
+    if (type_.kind == kOther || postgres::lists_word("FROM SET", clause_) || clause_.empty()) return false;
+    return clause_ != "SELECT" || removes_duplicates_ || is(at + 1, "= <> != IN") || is(first - 1, "= <> !=");
+  }
+
+  const SqlTokens& tokens_;
+  const model::LogicalType& type_;
+  bool removes_duplicates_ = false;
+  std::string_view clause_;  // the keyword of the last one that has begun
+};
 
 }  // namespace
 
@@ -58,7 +130,7 @@ void warn_of_text_columns(const model::TableInfo& table, bool is_in_view,
     if (!model::compares_unlike_text(table, column)) continue;
     const model::LogicalTypePtr type = model::logical_type_of(table, column);
     const auto is_affected = [&](const SqlTokens* tokens) {
-      return converts ? is_compared_otherwise(*tokens, column.name, *type)
+      return converts ? ComparisonSearch(*tokens, *type).finds(column.name)
                       : reads_column(*tokens, column.name);
     };
     // The port compares the columns of a view itself.

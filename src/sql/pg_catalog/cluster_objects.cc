@@ -69,7 +69,7 @@ pgwire::Type outlined_port_type(const PgSchema* schema, const proto::PbTableOutl
   const bool is_array = column.array_depth() > 0;
   if (logical->kind == Logical::kEnum && logical->collation.empty() && schema != nullptr) {
     const std::string name = logical->name == "enum" ? table.name() + "_" + column.name() : logical->name;
-    return {relations.add_enum({0, *schema, name, logical->labels}) + (is_array ? 1 : 0)};
+    return {relations.add_enum({0, *schema, name, logical->source_labels()}) + (is_array ? 1 : 0)};
   }
   const pgwire::Oid scalar = pgwire::source_oid(*logical);
   return {is_array ? pgwire::array_of(scalar) : scalar, logical->length > 0 ? logical->length + 4 : -1};
@@ -213,7 +213,7 @@ pgwire::Oid PgRelations::add_enum(PgEnum type) {
           other.labels, [&](const std::string& label) { return std::ranges::count(one.labels, label) > 0; });
     };
     if (!has_all(*known, type) && !has_all(type, *known))
-      return add_enum({0, type.schema, type.name + "_", type.labels});
+      return add_enum({0, type.schema, type.name + "_", type.labels, type.source_name});
     // A table learns of a new label before the others do.
     if (known->labels.size() < type.labels.size()) known->labels = std::move(type.labels);
     return known->oid;

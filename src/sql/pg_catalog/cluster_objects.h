@@ -72,6 +72,7 @@ struct PgEnum {
   PgSchema schema;
   std::string name;
   std::vector<std::string> labels;
+  std::string source_name = name;  // It lacks the suffix by which `name` is unique in its schema.
 };
 
 class PgRelations {

@@ -63,6 +63,18 @@ pgwire::Oid PgCatalog::table_oid(const SqlName& table) {
   return found.ok() && *found && (*found)->is_plain() ? pgwire::oid_of_table((*found)->table().table_id) : 0;
 }
 
+Result<std::optional<std::vector<std::string>>> PgCatalog::enum_labels(std::string_view name) {
+  using Labels = std::optional<std::vector<std::string>>;
+  Labels found;
+  const std::vector<PgEnum>* all = STROM_TRY(objects_.enums());
+  for (const PgEnum& type : *all) {
+    if (type.source_name != name) continue;
+    if (found && *found != type.labels) return Labels();
+    found = type.labels;
+  }
+  return found;
+}
+
 Result<std::string> PgCatalog::oid_of_name(std::string_view type, const std::string& name_sql,
                                            const std::optional<std::string>& literal) {
   if (literal) {

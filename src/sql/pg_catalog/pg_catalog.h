@@ -28,6 +28,7 @@ class PgCatalog final : public SystemCatalog {
   void note_schema_filter(std::string_view sql) override { objects_.note_schema_filter(sql); }
   bool is_visible(const SqlName& relation) override;
   pgwire::Oid table_oid(const SqlName& table) override;
+  Result<std::optional<std::vector<std::string>>> enum_labels(std::string_view name) override;
   Result<std::string> oid_of_name(std::string_view type, const std::string& name_sql,
                                   const std::optional<std::string>& literal) override;
   Result<std::string> name_of_oid(std::string_view type, const std::string& oid_sql) override;

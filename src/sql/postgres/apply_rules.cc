@@ -99,12 +99,17 @@ std::vector<Expr> converted_arguments(Typing& typing, const Rule& rule, std::vec
       if (!stays) arguments[i] = typing.convert(arguments[i], type_of_letter(letter));
     }
   }
-  if (rule.parameters.contains('a')) unify_elements(typing, rule.parameters, arguments);
+  if (!rule.parameters.contains('a')) return arguments;
+  unify_elements(typing, rule.parameters, arguments);
+  // A constant may have widened a logical type.
+  if (std::ranges::any_of(arguments, [](const Expr& one) { return one.type.logical != nullptr; }))
+    unify_elements(typing, rule.parameters, arguments);
   return arguments;
 }
 
 std::string argument_sql(Typing& typing, char form, const Expr& argument) {
   if (form == '#') return typing.cast_text(argument);
+  if (form == '^') return typing.json_key(argument);
   if (form == '%') return typing.json_text(argument);
   if (form == '~') return typing.type_arguments(argument.type.oid) + ", " + typing.host_text(argument);
   return argument.sql;
@@ -121,7 +126,7 @@ std::string filled(Typing& typing, std::string_view rest, const Call& call,
       sql += typing.now();
     } else if (first == '$' && (second == '_' || second == '0')) {
       sql += second == '_' ? call.name : string_literal(typing.zone().name());
-    } else if (std::string_view("$#%~").contains(first) && second >= '1' && second <= '9') {
+    } else if (std::string_view("$#%^~").contains(first) && second >= '1' && second <= '9') {
       sql += argument_sql(typing, first, arguments.at(static_cast<size_t>(second - '1')));
     } else if (first == '@') {
       used = rest.find('(') + 1;

@@ -81,8 +81,13 @@ Expr Typing::converted(const Expr& value, const SqlType& type) {
       return fail("42846", fmt::format("cannot cast type {} to {}; use to_json()", from.name(), type.name()));
     return expr(type.oid == oid::kJsonb ? host("jsonb", {json_text(value)}) : json_text(value), type);
   }
-  if (from.is_json())
-    return from_text(expr(fmt::format("nullif({}, 'null')", as_varchar(value)), oid::kText), type);
+  if (from.is_json()) {
+    std::string text = fmt::format("nullif({}, 'null')", as_varchar(value));
+    // A number with a fraction is rounded, as a numeric is.
+    if (type.is_integer())
+      text = fmt::format("coalesce(CAST(TRY_CAST({0} AS DECIMAL(38, 0)) AS VARCHAR), {0})", text);
+    return from_text(expr(text, oid::kText), type);
+  }
   if (from.is_array() && type.is_array()) {
     if (value.form != Expr::Form::kArray)
       return expr(transform(value, [&](const Expr& item) { return convert(item, type.element()).sql; }),
@@ -211,6 +216,10 @@ std::string Typing::cast_text(const Expr& value) {
   if (value.type.logical != nullptr && value.type.logical->kind == model::LogicalType::Kind::kChar)
     return cast_text(typed(*this, value));
   return value.type.oid == oid::kBool || value.type.is_text() ? as_varchar(value) : output_text(value);
+}
+
+std::string Typing::json_key(const Expr& value) {
+  return host("json_string", {value.type.is_text() ? output_text(value) : cast_text(value)});
 }
 
 std::string Typing::json_text(const Expr& value) {

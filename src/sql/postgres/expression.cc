@@ -202,6 +202,15 @@ Expr with_digits(Expr number, std::string digits) {
   return number;
 }
 
+Expr with_sign_changed(const Expr& number, std::string_view function, std::string text_sql) {
+  Expr result = free_numeric(std::move(text_sql));
+  if (number.digits.empty()) return result;
+  result.sql = fmt::format("({}({}))", function, number.sql);
+  result.type = number.type;
+  result.digits = number.digits;
+  return result;
+}
+
 std::string cast_sql(std::string_view sql, std::string_view storage) {
   return fmt::format("CAST({} AS {})", sql, storage);
 }

@@ -39,6 +39,7 @@ struct SqlType {
   // compares it or computes with it; see logical.h.
   model::LogicalTypePtr logical = nullptr;
   bool shows_source = false;  // The client gets such a value as its source's type.
+  bool may_round = false;     // Such a numeric may be a quotient, with more digits than its scale.
   bool is_varchar = false;    // The client gets it as text, but it is a varchar in its source.
 
   static SqlType of(Oid type);
@@ -81,6 +82,7 @@ struct Expr {
   int parameter = 0;                                  // The number of a parameter that has no type yet.
   bool is_sample = false;                             // It stands for a parameter that has no value yet.
   bool is_parameter = false;                          // It is a parameter that has not been cast.
+  bool has_collate = false;                           // COLLATE has named a collation for it.
   // Other SQL for the same value, if any.
   std::string exact = {};   // a numeric's text, with all digits and PostgreSQL's scale
   std::string digits = {};  // the scale of that text, if `sql` is not rounded
@@ -98,6 +100,8 @@ Expr labelled(Expr value, std::string label);
 Expr free_numeric(std::string text_sql);
 // Returns a numeric whose text has as many digits after the point as the SQL `digits` says.
 Expr with_digits(Expr number, std::string digits);
+// Returns the numeric for this text, which DuckDB's `function` makes of `number` without changing its digits.
+Expr with_sign_changed(const Expr& number, std::string_view function, std::string text_sql);
 std::string cast_sql(std::string_view sql, std::string_view storage);
 std::string joined_sql(const std::vector<Expr>& values, std::string_view separator = ", ");
 // Returns SQL that fails with this SQLSTATE and message when it is evaluated.

@@ -9,9 +9,9 @@
 // which the template gives the text; or F, a numeric for which it gives a double.
 //
 // In a template, $_ is the name of the function, $0 the session's zone and $t the transaction's time. $1 is
-// an argument, #1 its text, %1 its JSON, and ~1 its form for a host function, with its type and the session's
-// zone. @name(…) calls a host function, name{…} is an aggregate with the call's modifiers, and !(state
-// message) raises an error.
+// an argument, #1 its text, %1 its JSON, ^1 its JSON as a key, and ~1 its form for a host function, with its
+// type and the session's zone. @name(…) calls a host function, name{…} is an aggregate with the call's
+// modifiers, and !(state message) raises an error.
 #include "sql/postgres/functions.h"
 
 namespace strom::sql::postgres {
@@ -238,10 +238,10 @@ constexpr Rule kRules[] = {
     {"string_agg", "ss", 's', "string_agg{$1, coalesce($2, '')}"},
     {"string_agg", "yy", 'y', "unhex(string_agg{hex($1), coalesce(hex($2), '')})"},
     {"json_object_agg", "xx", 'j',
-     "(chr(123) || ' ' || string_agg{@json_string(#1) || ' : ' || coalesce(%2, 'null'), ', '} || ' ' || "
+     "(chr(123) || ' ' || string_agg{^1 || ' : ' || coalesce(%2, 'null'), ', '} || ' ' || "
      "chr(125))"},
     {"jsonb_object_agg", "xx", 'J',
-     "@jsonb(chr(123) || string_agg{@json_string(#1) || ':' || coalesce(%2, 'null'), ','} || chr(125))"},
+     "@jsonb(chr(123) || string_agg{^1 || ':' || coalesce(%2, 'null'), ','} || chr(125))"},
     {"avg", "v", 'v', "avg{$1}"},
     {"sum", "v", 'v',
      "(to_months(CAST(sum{date_part('year', $1) * 12 + date_part('month', $1)} AS INTEGER)) + "

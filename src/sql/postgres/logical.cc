@@ -1,6 +1,7 @@
 #include "sql/postgres/logical.h"
 
 #include <algorithm>
+#include <array>
 
 #include <fmt/ranges.h>
 
@@ -38,17 +39,26 @@ std::optional<SqlType> common_of_both(const SqlType& a, const SqlType& b) {
   const LogicalType& y = *b.logical;
   SqlType type = a;
   type.shows_source = a.shows_source || b.shows_source;
+  type.may_round = a.may_round || b.may_round;
   if (x == y) return type;
+  // The text of a time is also that of an interval.
+  if (x.kind != y.kind && std::ranges::all_of(std::array{x.kind, y.kind}, [](Logical kind) {
+        return kind == Logical::kTime || kind == Logical::kInterval;
+      }))
+    return changed(type, [](LogicalType& own) { own = {Logical::kInterval}; });
   if (!x.collation.empty() && !y.collation.empty()) {
     return changed(type, [&](LogicalType& own) {
       own = {.kind = Logical::kText, .collation = x.fold() <= y.fold() ? x.collation : y.collation};
     });
   }
-  if (x.kind != y.kind || x.name != y.name || !(extends(x.labels, y.labels) || extends(y.labels, x.labels)))
+  // The enum of a view has no name of its own.
+  const bool has_same_name = x.name == y.name || x.name == "enum" || y.name == "enum";
+  if (x.kind != y.kind || !has_same_name || !(extends(x.labels, y.labels) || extends(y.labels, x.labels)))
     return std::nullopt;
   return changed(type, [&](LogicalType& own) {
     if (x.length != y.length) own.length = 0;
-    if (x.labels.size() < y.labels.size()) own.labels = y.labels;
+    if (x.labels.size() < y.labels.size())
+      std::tie(own.labels, own.former_labels) = std::tie(y.labels, y.former_labels);
     own.scale = std::max(x.scale, y.scale);
     own.padded_scale =
         x.padded_scale && y.padded_scale ? std::max(x.padded_scale, y.padded_scale) : std::nullopt;
@@ -61,7 +71,9 @@ Expr typed_numeric(Typing& typing, const Expr& value) {
   type.is_free = true;
   // The cast would round.
   const std::string digits = fmt::format("strlen(split_part({}, '.', 2))", value.sql);
-  const std::string checked = Typing::host("decimal", {value.sql, fmt::format("'{}'", scale)});
+  const std::string limit = fmt::format("'{}'", scale);
+  const std::string checked = Typing::host(
+      "decimal", {value.type.may_round ? Typing::host("round", {value.sql, limit}) : value.sql, limit});
   Expr number = expr(
       cast_sql(
           fmt::format("if({0} <= {1} AND strlen({2}) <= {3} AND {2} < 'A' AND {2} <> '-Infinity', {2}, {4})",
@@ -69,7 +81,8 @@ Expr typed_numeric(Typing& typing, const Expr& value) {
           type.storage),
       type);
   number.exact = value.sql;
-  if (!typing.volatiles().occur_in(value.sql)) number.digits = digits;
+  if (!typing.volatiles().occur_in(value.sql))
+    number.digits = value.type.may_round ? fmt::format("least({}, {})", digits, scale) : digits;
   return number;
 }
 
@@ -194,7 +207,9 @@ std::optional<SqlType> common_logical_type(const SqlType& a, const SqlType& b) {
   const auto [own, other] = a.logical != nullptr ? std::tie(a, b) : std::tie(b, a);
   const LogicalType& type = *own.logical;
   if (type.kind == Logical::kNumeric && other.is_exact() && other.reg.empty()) {
-    return changed(own, [&](LogicalType& wider) {
+    SqlType number = own;
+    number.may_round = own.may_round || other.is_free;
+    return changed(number, [&](LogicalType& wider) {
       wider.scale = std::max(wider.scale, other.scale);
       wider.padded_scale = other.is_free ? std::nullopt : wider.padded_scale;
       if (wider.padded_scale) wider.padded_scale = std::max(*wider.padded_scale, other.scale);
@@ -208,6 +223,8 @@ std::optional<SqlType> common_logical_type(const SqlType& a, const SqlType& b) {
                    [](LogicalType& text) { text = {.kind = Logical::kText, .collation = text.collation}; });
   const bool is_same =
       other.oid == pgwire::source_oid(type) || (type.kind == Logical::kInterval && other.oid == oid::kTime);
+  if (type.kind == Logical::kTime && other.oid == oid::kInterval)
+    return changed(own, [](LogicalType& wider) { wider = {Logical::kInterval}; });
   return is_same && !other.is_text() ? std::optional(own) : std::nullopt;
 }
 
@@ -251,6 +268,8 @@ Expr to_logical(Typing& typing, Expr value, const SqlType& type) {
   } else if (value.type.logical != nullptr && value.type.is_list() == type.is_list()) {
     result = value;
     result.type = type;
+    if (value.type.logical->kind == Logical::kChar && type.logical->kind != Logical::kChar && !type.is_list())
+      result.sql = typing.cast_text(value);
   } else if (value.form == Expr::Form::kArray && type.is_list() && !value.items.empty()) {
     for (Expr& item : value.items) item = to_logical(typing, std::move(item), type.element());
     result = typing.array_of(std::move(value.items));
@@ -266,6 +285,24 @@ Expr to_logical(Typing& typing, Expr value, const SqlType& type) {
   result.label = std::move(value.label);
   result.has_own_label = value.has_own_label;
   return result;
+}
+
+void settle_characters(Typing& typing, std::span<Expr> values) {
+  const auto is_char = [](const Expr& value) {
+    return value.type.logical != nullptr && value.type.logical->kind == Logical::kChar &&
+           !value.type.is_list();
+  };
+  const auto is_text = [](const Expr& value) {
+    return value.type.logical == nullptr && value.type.is_text() && value.type.oid != oid::kBpchar;
+  };
+  const auto first = std::ranges::find_if(values, [](const Expr& value) { return !value.type.is_unknown(); });
+  if (first == values.end()) return;
+  const bool pads = is_char(*first);
+  const bool trims = is_text(*first);
+  for (Expr& value : values) {
+    if (pads && is_text(value)) value.type.is_varchar = true;
+    if (trims && is_char(value)) value = typing.convert(std::move(value), oid::kText);
+  }
 }
 
 bool has_key(const Expr& value, KeyUse use) {
@@ -315,6 +352,23 @@ std::string folded_sql(const Expr& text, Fold fold) {
 
 Fold fold_of(const SqlType& type) {
   return type.logical != nullptr && !type.is_list() ? type.logical->fold() : Fold::kNone;
+}
+
+Fold fold_of_match(const Expr& text, const Expr& pattern) {
+  const auto has_collation = [](const SqlType& type) {
+    return type.logical != nullptr && Collation::named(type.logical->collation).is_inherited;
+  };
+  if (!has_collation(text.type) && !has_collation(pattern.type))
+    return fold_of(text.type.is_unknown() || text.is_parameter ? pattern.type : text.type);
+  if (text.has_collate || pattern.has_collate) return Fold::kNone;
+  return std::min(has_collation(text.type) ? fold_of(text.type) : model::kLastFold,
+                  has_collation(pattern.type) ? fold_of(pattern.type) : model::kLastFold);
+}
+
+Expr without_collation(Expr value) {
+  const bool has_one =
+      fold_of(value.type) != Fold::kNone && Collation::named(value.type.logical->collation).is_inherited;
+  return has_one ? stored_text(std::move(value)) : std::move(value);
 }
 
 Expr without_citext(Expr value) {

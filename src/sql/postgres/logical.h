@@ -25,6 +25,10 @@ Expr typed(Typing& typing, Expr value);
 // Without SqlType::shows_source, a constant that the type cannot have stays plain text.
 Expr to_logical(Typing& typing, Expr value, const SqlType& type);
 
+// Prepares values for Typing::unify(). A character(n) and another text get the type of the first, and so keep
+// or lose their blanks.
+void settle_characters(Typing& typing, std::span<Expr> values);
+
 enum class KeyUse : uint8_t { kEquality, kComparison, kSorting };
 // Returns SQL that DuckDB compares as PostgreSQL or MySQL compare the value. For most types that is the
 // value's own.
@@ -42,6 +46,10 @@ std::optional<Expr> in_stored_texts(const Expr& value, const std::vector<Expr>& 
 // Returns the SQL of a text under this fold.
 std::string folded_sql(const Expr& text, model::Fold fold);
 model::Fold fold_of(const SqlType& type);
+// Returns the fold under which a pattern, or a part of a text, is searched for in that text.
+model::Fold fold_of_match(const Expr& text, const Expr& pattern);
+// Returns a text that ignores case by its collation as plain text.
+Expr without_collation(Expr value);
 // Returns a citext as text, for the functions that it does not replace.
 Expr without_citext(Expr value);
 // Gives a text the collation of the first argument that passes one on.

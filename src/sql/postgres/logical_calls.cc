@@ -74,18 +74,31 @@ std::optional<Expr> on_keys(Typing& typing, Call call) {
 
 std::optional<Expr> collated_function(Typing& typing, const Call& call) {
   const Expr& first = call.arguments.front();
-  const model::Fold fold = fold_of(first.type);
-  if (fold == model::Fold::kNone) return std::nullopt;
   if (lists_word("strpos instr", call.name) && call.arguments.size() == 2) {
-    const std::string part = folded_sql(typing.convert(call.arguments[1], oid::kText), fold);
-    return expr(fmt::format("CAST(strpos({}, {}) AS INTEGER)", folded_sql(first, fold), part), oid::kInt4);
+    const Expr& part = call.arguments[1];
+    // The function of citext takes no other text.
+    const bool is_text = part.type.is_text() && part.type.logical == nullptr && !part.is_parameter;
+    const model::Fold fold = fold_of_match(is_text ? without_citext(first) : first, part);
+    if (fold == model::Fold::kNone) return std::nullopt;
+    return expr(fmt::format("CAST(strpos({}, {}) AS INTEGER)", folded_sql(typing.settle(first), fold),
+                            folded_sql(typing.convert(part, oid::kText), fold)),
+                oid::kInt4);
   }
+  if (fold_of(first.type) == model::Fold::kNone) return std::nullopt;
   const bool is_citext = !model::Collation::named(first.type.logical->collation).is_inherited;
   if (call.name.starts_with("regexp_") ||
       (is_citext && lists_word("replace split_part translate", call.name)))
     typing.warn(fmt::format("unlike in the source, {} does not ignore the case of {}", call.name,
                             first.type.logical->to_string()));
   return std::nullopt;
+}
+
+// The functions take only the type of their argument, which is still evaluated because it may aggregate.
+Expr enum_function(const std::string& name, const Expr& value) {
+  const std::string labels = cast_sql(list_literal(value.type.logical->source_labels()), "VARCHAR[]");
+  const std::string all = fmt::format("if({0} IS NULL, {1}, {1})", value.sql, labels);
+  if (name == "enum_range") return expr(all, value.type.array());
+  return expr(fmt::format("({})[{}]", all, name == "enum_first" ? 1 : -1), value.type);
 }
 
 // Without the source's types, a result keeps the type that text would give it.
@@ -123,16 +136,20 @@ std::optional<Expr> keyed_function(Typing& typing, const Call& call) {
   if (call.is_distinct && is_keyed &&
       (name == "string_agg" ? count == 2 : count == 1 && lists_word("array_agg json_agg jsonb_agg", name)))
     return distinct_aggregate(typing, call);
-  if (first.type.logical == nullptr) return std::nullopt;
+  // An array's element or a part of a text is the second argument.
+  const Expr& logical = first.type.logical == nullptr && count > 1 ? call.arguments[1] : first;
+  if (logical.type.logical == nullptr) return std::nullopt;
   if (lists_word("min max", name) && count == 1) {
     if (!has_key(first, KeyUse::kComparison)) return expr(call.aggregate(name, first.sql), first.type);
     const std::string key = value_key(typing, first, KeyUse::kComparison);
     return expr(call.aggregate("arg_" + name, fmt::format("{}, {}", first.sql, key)), first.type);
   }
+  if (lists_word("enum_range enum_first enum_last", name) && count == 1 && is_kind(first, Logical::kEnum))
+    return enum_function(name, first);
   if (name == "array_position" && count == 2) return on_keys(typing, call);
-  if (lists_word("array_remove array_replace", name) && has_key(first, KeyUse::kEquality))
+  if (lists_word("array_remove array_replace", name) && has_key(logical, KeyUse::kEquality))
     typing.warn(fmt::format("unlike in the source, {} compares {} by its text", name,
-                            first.type.logical->to_string()));
+                            logical.type.logical->to_string()));
   return collated_function(typing, call);
 }
 
@@ -159,7 +176,7 @@ Expr logical_operator(Typing& typing, const std::string& name, Expr left, Expr r
   const bool matches_text = name.contains('~') || name == "^@";
   if (!matches_text && (is_kind(left, Logical::kJsonb) || is_kind(right, Logical::kJsonb)))
     return jsonb_operator(typing, name, left, right);
-  if (fold_of(left.type) != model::Fold::kNone && lists_word("~ !~", name))
+  if (fold_of_match(left, right) != model::Fold::kNone && lists_word("~ !~", name))
     return apply_operator(typing, name + "*", stored_text(std::move(left)), stored_text(std::move(right)));
   // Without a suitable operator in the source, the text's applies.
   const bool takes_text =

@@ -138,6 +138,7 @@ void Names::represent(Expr& value) const {
         }
       }
       value.sql = representative;
+      value.exact = value.digits = value.floor = "";
       return;
     }
   }

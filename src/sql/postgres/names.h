@@ -18,6 +18,7 @@ struct Column {
   bool has_aggregate = false;
   bool may_show_text = true;  // The select list may hold its text in place of the value.
   ColumnOrigin origin = {};
+  size_t position = 0;  // of its first token, if it is an expression of a select list
 };
 
 struct Relation {

@@ -174,7 +174,8 @@ std::optional<Expr> number_function(Typing& typing, const Call& call) {
     return rounded(typing, call);
   if (count != 1 || !first.type.is_number()) return std::nullopt;
   if (name == "abs") {
-    if (!first.exact.empty()) return free_numeric(fmt::format("ltrim({}, '-')", first.exact));
+    if (!first.exact.empty())
+      return with_sign_changed(first, "abs", fmt::format("ltrim({}, '-')", first.exact));
     Expr value = typing.plain(first);
     value.type.is_declared = false;
     return expr(fmt::format("abs({})", value.sql), value.type);

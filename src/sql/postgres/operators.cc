@@ -52,7 +52,9 @@ Expr facing_logical(Typing& typing, Expr constant, const SqlType& type) {
   const std::optional<SqlType> common = common_type(type, constant.type);
   const bool converts = constant.type.is_unknown() ||
                         (is_constant && ((common && common->logical) || (own.is_text() && !stays_text)));
-  return converts ? typing.convert(std::move(constant), type) : std::move(constant);
+  // An interval need not be a time.
+  const bool widens = common && common->logical != nullptr && common->logical->kind == Logical::kInterval;
+  return converts ? typing.convert(std::move(constant), widens ? *common : type) : std::move(constant);
 }
 
 // Returns whether both have become keys of one logical type. Otherwise neither has a logical type any more.
@@ -195,6 +197,8 @@ bool mixes_text_and_number(const SqlType& one, const SqlType& other) {
 Expr compare(Typing& typing, const std::string& name, Expr left, Expr right) {
   if (left.form == Expr::Form::kRow && right.form == Expr::Form::kRow)
     return compare_rows(typing, name, left.items, right.items);
+  if (left.has_collate) right = without_collation(std::move(right));
+  if (right.has_collate) left = without_collation(std::move(left));
   if ((name == "=" || name == "<>") && (left.type.logical != nullptr || right.type.logical != nullptr)) {
     left = facing_logical(typing, std::move(left), right.type);
     right = facing_logical(typing, std::move(right), left.type);
@@ -208,6 +212,14 @@ Expr compare(Typing& typing, const std::string& name, Expr left, Expr right) {
 
 Expr is_in(Typing& typing, Expr value, std::vector<Expr> list) {
   if (list.empty()) return condition_of("false");
+  if (std::ranges::any_of(list, &Expr::has_collate)) value = without_collation(std::move(value));
+  // PostgreSQL first gives the value and the items that read no column one type.
+  const auto is_text_constant = [](const Expr& item) {
+    return item.type.is_text() && item.type.logical == nullptr && !item.is_parameter &&
+           !item.sql.contains("\".\"");
+  };
+  if (list.size() > 1 && std::ranges::any_of(list, is_text_constant))
+    value = without_citext(std::move(value));
   const auto mixes = [&](const Expr& item) { return mixes_text_and_number(value.type, item.type); };
   if (value.form == Expr::Form::kRow || list.size() == 1 || value.type.oid == oid::kJsonb ||
       typing.volatiles().occur_in(value.sql) || std::ranges::any_of(list, mixes)) {
@@ -235,8 +247,9 @@ Expr is_in(Typing& typing, Expr value, std::vector<Expr> list) {
 }
 
 Expr quantified(Typing& typing, const std::string& name, Expr value, Expr array, bool all) {
-  array = typing.coerce(std::move(array),
-                        (value.type.is_unknown() ? SqlType::of(oid::kText) : value.type).array());
+  array =
+      typing.coerce(std::move(array),
+                    (value.type.is_unknown() || name == "?" ? SqlType::of(oid::kText) : value.type).array());
   value = typing.coerce(std::move(value), array.type.element());
   if (value.type.logical != nullptr && lists_word("= <> < <= > >=", name))
     array = facing_logical(typing, std::move(array), value.type.array());
@@ -268,9 +281,9 @@ Expr quantified(Typing& typing, const std::string& name, Expr value, Expr array,
 
 Expr like(Typing& typing, std::string_view name, Expr value, Expr pattern,
           const std::optional<Expr>& escape) {
+  const model::Fold fold = fold_of_match(value, pattern);
   value = typing.settle(std::move(value));
   pattern = typing.settle(std::move(pattern));
-  const model::Fold fold = fold_of(value.type);
   if (fold != model::Fold::kNone) value_key(typing, value, KeyUse::kEquality);  // It may warn.
   value = stored_text(std::move(value));
   if (pattern.type.logical != nullptr) pattern = typing.convert(std::move(pattern), oid::kText);
@@ -319,7 +332,7 @@ Expr apply_prefix(Typing& typing, const std::string& name, Expr value) {
   if (value.literal && value.type.oid == oid::kInt4) value.sql = cast_sql(value.sql, value.type.storage);
   if (name == "@") return labelled(call_function(typing, {"abs"}, {"abs", {std::move(value)}}), "?column?");
   if (name == "-" && !value.exact.empty())
-    return free_numeric(Typing::host("subtract", {"'0'", value.exact}));
+    return with_sign_changed(value, "-", Typing::host("subtract", {"'0'", value.exact}));
   if (lists_word("+ - ~", name) && (value.type.is_number() || value.type.oid == oid::kUnspecified))
     return expr(fmt::format("({} {})", name, value.sql), value.type);
   if (std::optional<Expr> result = apply_rules(typing, {name, {value}})) return *std::move(result);

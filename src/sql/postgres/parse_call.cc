@@ -7,6 +7,35 @@
 
 namespace strom::sql::postgres {
 
+namespace {
+
+// PostgreSQL makes text of the citext in string_agg, and then sorts by that text if ORDER BY repeats the
+// argument.
+void take_citext_as_text(Typing& typing, Call& call) {
+  const Expr text = without_citext(call.arguments[0]);
+  if (text.type.logical == call.arguments[0].type.logical) return;
+  const std::string key = " " + value_key(typing, std::exchange(call.arguments[0], text), KeyUse::kSorting);
+  for (size_t at = call.order.find(key); at != std::string::npos; at = call.order.find(key, at + 1)) {
+    const std::string_view before = std::string_view(call.order).substr(0, at);
+    const std::string_view after = std::string_view(call.order).substr(at + key.size());
+    if ((before == " ORDER BY" || before.ends_with(',')) &&
+        (after.empty() || after.starts_with(',') || after.starts_with(" DESC") ||
+         after.starts_with(" NULLS")))
+      call.order.replace(at, key.size(), " " + text.sql);
+  }
+}
+
+void settle_order(Typing& typing, Call& call) {
+  if (call.name == "string_agg" && !call.arguments.empty()) take_citext_as_text(typing, call);
+  // PostgreSQL sorts the values to find the distinct ones, and users rely on that order.
+  if (call.is_distinct && call.order.empty() && !call.arguments.empty() && !call.arguments.front().literal &&
+      call.arguments.front().form == Expr::Form::kScalar &&
+      lists_word("array_agg string_agg json_agg jsonb_agg", call.name))
+    call.order = " ORDER BY " + value_key(typing, call.arguments.front(), KeyUse::kSorting);
+}
+
+}  // namespace
+
 Expr Parser::argument(Call& call) {
   if (peek().is_name() && peek(1).is_any_of("=> :=")) {
     call.argument_names.resize(call.arguments.size());
@@ -134,13 +163,7 @@ Expr Parser::call(const SqlName& name) {
   call_modifiers(call);
   if (aggregates) scope_->in_aggregate = was_in_aggregate;
   if (!call.suffix.contains(" OVER ") && is_aggregate(call.name)) ++aggregates_;
-  if (call.name == "string_agg" && !call.arguments.empty())
-    call.arguments[0] = without_citext(call.arguments[0]);
-  // PostgreSQL sorts the values to find the distinct ones, and users rely on that order.
-  if (call.is_distinct && call.order.empty() && !call.arguments.empty() && !call.arguments.front().literal &&
-      call.arguments.front().form == Expr::Form::kScalar &&
-      lists_word("array_agg string_agg json_agg jsonb_agg", call.name))
-    call.order = " ORDER BY " + value_key(typing_, call.arguments.front(), KeyUse::kSorting);
+  settle_order(typing_, call);
   // ADBC lists a key's columns without ORDER BY, because PostgreSQL's plan keeps the order of conkey.
   if (call.name == "array_agg" && call.order.empty() && !call.is_distinct && call.suffix.empty() && scope_) {
     const std::vector<Column>& all = scope_->visible.columns;

@@ -62,9 +62,10 @@ Expr negated_if(bool negate, Expr value) {
 // Text is ordered by its bytes, unless the collation names a language.
 Expr collated(Typing& typing, Expr value, const std::string& name) {
   value = typing.settle(std::move(value));
-  if (name != "default" && fold_of(value.type) != model::Fold::kNone &&
-      model::Collation::named(value.type.logical->collation).is_inherited)
-    value = stored_text(std::move(value));
+  if (name != "default") {
+    value = without_collation(std::move(value));
+    value.has_collate = true;
+  }
   if (lists_word("default c posix ucs_basic c.utf8 c.utf-8", name)) return value;
   const std::string language = name.substr(0, name.find_first_of("_-."));
   if (lists_word("tr az lt", language))

@@ -328,10 +328,11 @@ std::string Parser::join_condition(const std::string& kind, Relation& left, Rela
     const std::optional<Expr> sides[] = {names_.find_column(left.columns, name),
                                          names_.find_column(right.columns, name)};
     if (!sides[0] || !sides[1]) continue;
-    equalities.push_back(compare(typing_, "=", *sides[0], *sides[1]));
+    const std::string sign = kind.contains("asof") && &name == &names.back() ? ">=" : "=";
+    equalities.push_back(compare(typing_, sign, *sides[0], *sides[1]));
     needs_on = needs_on || mixes_text_and_number(sides[0]->type, sides[1]->type) ||
                ((is_compared_by_key(sides[0]->type) || is_compared_by_key(sides[1]->type)) &&
-                equalities.back().sql != fmt::format("({} = {})", sides[0]->sql, sides[1]->sql));
+                equalities.back().sql != fmt::format("({} {} {})", sides[0]->sql, sign, sides[1]->sql));
     const SqlType type = common_type(sides[0]->type, sides[1]->type).value_or(SqlType());
     const Expr merged = kind.contains("full")
                             ? call_function(typing_, {"coalesce"}, {"coalesce", {*sides[0], *sides[1]}})

@@ -61,7 +61,10 @@ Expr Parser::case_expression() {
   } while (peek().is("when"));
   results.push_back(take("else") ? expression() : Expr());
   expect("end");
+  // PostgreSQL begins with the type of ELSE.
+  std::ranges::rotate(results, results.end() - 1);
   Expr value = expr("CASE", typing_.unify(results));
+  std::ranges::rotate(results, results.begin() + 1);
   for (size_t i = 0; i < conditions.size(); ++i)
     value.sql += fmt::format(" WHEN {} THEN {}", conditions[i], results[i].sql);
   value.sql += fmt::format(" ELSE {} END", results.back().sql);

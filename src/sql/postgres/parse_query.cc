@@ -63,6 +63,57 @@ std::string keyed_operations(Typing& typing, const std::vector<Column>& columns,
   return operands.front();
 }
 
+Query joined_operands(Typing& typing, std::vector<Query> operands, std::vector<std::string> operators,
+                      bool is_known, bool is_recursive) {
+  if (typing.failed()) return {};
+  for (Query& operand : operands) {
+    for (Column& column : operand.result.columns) {
+      if (!is_known && column.value.parameter != 0) column.value = typing.settle(std::move(column.value));
+    }
+  }
+  Query whole{.head = "", .result = {.is_known = is_known}, .has_list = false};
+  for (size_t i = 0; is_known && i < operands.front().result.columns.size(); ++i) {
+    std::vector<Expr> values;
+    values.reserve(operands.size());
+    for (const Query& operand : operands) values.push_back(operand.result.columns[i].value);
+    // A recursive term has read the columns with the types of the first operand.
+    for (size_t k = 1; is_recursive && values.front().type.logical == nullptr && k < values.size(); ++k)
+      values[k] = typed(typing, std::move(values[k]));
+    const SqlType type = typing.unify(values);
+    whole.result.columns.push_back({labelled(expr("", type), values.front().label)});
+    for (size_t k = 0; k < operands.size(); ++k) operands[k].result.columns[i].value = std::move(values[k]);
+  }
+  const bool has_keys =
+      std::ranges::any_of(whole.result.columns,
+                          [](const Column& column) { return has_key(column.value, KeyUse::kEquality); }) &&
+      std::ranges::count(operators, "UNION ALL") < std::ssize(operators);
+  if (has_keys && is_recursive)
+    typing.warn("a recursive UNION compares the texts of values whose type has another comparison");
+  if (has_keys && !is_recursive) {
+    std::vector<std::string> texts;
+    std::ranges::transform(operands, std::back_inserter(texts), &Query::sql);
+    whole.head = keyed_operations(typing, whole.result.columns, std::move(texts), std::move(operators));
+    return whole;
+  }
+  for (size_t k = 0; k < operands.size(); ++k)
+    whole.head += fmt::format("{}({})", k > 0 ? " " + operators[k - 1] + " " : "", operands[k].sql());
+  return whole;
+}
+
+// Whether a column that these operands compare by a key has no logical type in the next one.
+bool takes_key_away(const std::vector<Query>& operands, const Query& next) {
+  const std::vector<Column>& columns = next.result.columns;
+  for (size_t i = 0; i < columns.size(); ++i) {
+    const auto has_own_key = [i](const Query& one) {
+      return i < one.result.columns.size() && has_key(one.result.columns[i].value, KeyUse::kEquality);
+    };
+    const SqlType& type = columns[i].value.type;
+    if (!is_compared_by_key(type) && !type.is_unknown() && std::ranges::any_of(operands, has_own_key))
+      return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 std::vector<std::string> distinct_sql_names(const std::vector<Column>& columns) {
@@ -194,42 +245,19 @@ Query Parser::set_operation(Query first, bool is_recursive) {
     name += take("all") ? " ALL" : "";
     take("distinct");
     if (take_all("by", "name")) name += " BY NAME";
-    operands.push_back(set_operand(false));
+    Query operand = set_operand(false);
+    // The operations so far compare by the types of their own operands.
+    if (is_known && !is_recursive && !operators.empty() && !name.starts_with("INTERSECT") &&
+        takes_key_away(operands, operand))
+      operands = {selected_from(
+          joined_operands(typing_, std::move(operands), std::exchange(operators, {}), true, false))};
+    operands.push_back(std::move(operand));
     is_known = is_known && operands.back().result.is_known && !name.ends_with("NAME");
     if (is_known && operands.back().result.columns.size() != operands.front().result.columns.size())
       typing_.fail("42601", fmt::format("each {} query must have the same number of columns", name));
     operators.push_back(std::move(name));
   }
-  if (typing_.failed()) return {};
-  for (Query& operand : operands) {
-    for (Column& column : operand.result.columns) {
-      if (!is_known && column.value.parameter != 0) column.value = typing_.settle(std::move(column.value));
-    }
-  }
-  Query whole{.head = "", .result = {.is_known = is_known}, .has_list = false};
-  for (size_t i = 0; is_known && i < operands.front().result.columns.size(); ++i) {
-    std::vector<Expr> values;
-    values.reserve(operands.size());
-    for (const Query& operand : operands) values.push_back(operand.result.columns[i].value);
-    const SqlType type = typing_.unify(values);
-    whole.result.columns.push_back({labelled(expr("", type), values.front().label)});
-    for (size_t k = 0; k < operands.size(); ++k) operands[k].result.columns[i].value = std::move(values[k]);
-  }
-  const bool has_keys =
-      std::ranges::any_of(whole.result.columns,
-                          [](const Column& column) { return has_key(column.value, KeyUse::kEquality); }) &&
-      std::ranges::count(operators, "UNION ALL") < std::ssize(operators);
-  if (has_keys && is_recursive)
-    typing_.warn("a recursive UNION compares the texts of values whose type has another comparison");
-  if (has_keys && !is_recursive) {
-    std::vector<std::string> texts;
-    std::ranges::transform(operands, std::back_inserter(texts), &Query::sql);
-    whole.head = keyed_operations(typing_, whole.result.columns, std::move(texts), std::move(operators));
-    return whole;
-  }
-  for (size_t k = 0; k < operands.size(); ++k)
-    whole.head += fmt::format("{}({})", k > 0 ? " " + operators[k - 1] + " " : "", operands[k].sql());
-  return whole;
+  return joined_operands(typing_, std::move(operands), std::move(operators), is_known, is_recursive);
 }
 
 std::string Parser::limit_clause() {

@@ -1,5 +1,7 @@
 // SELECT and its clauses, except for FROM.
 #include <algorithm>
+#include <map>
+#include <ranges>
 
 #include <fmt/ranges.h>
 
@@ -98,7 +100,8 @@ bool Parser::star_item(Relation& result) {
 void Parser::select_item(Relation& result) {
   if (star_item(result)) return;
   const size_t aggregates = aggregates_;
-  Column column{expression()};
+  const size_t position = at_;
+  Column column{.value = expression(), .position = position};
   column.has_aggregate = aggregates_ != aggregates;
   if (take("as") || at_name()) column.value = labelled(std::move(column.value), take_name());
   result.columns.push_back(std::move(column));
@@ -151,7 +154,9 @@ std::string Parser::group_item(Relation& result, GroupKeys& keys) {
     return opening.empty() && items.size() == 1 ? items.front()
                                                 : fmt::format("{}({})", opening, fmt::join(items, ", "));
   }
+  const size_t position = at_;
   const std::optional<size_t> index = take_output(result, true);
+  keys.positions.push_back(index ? result.columns[*index].position : position);
   Expr key = index ? Expr() : expression();
   const auto is_key = [&](const Column& own) {
     return own.value.sql == key.sql && own.value.parameter == key.parameter &&
@@ -292,12 +297,35 @@ void Parser::select_list(Query& query, size_t first, size_t end) {
   at_ = resumed;
 }
 
+// An item such as length(c) beside c has a value in the grouping sets without c. It is read again to learn
+// its SQL with the representative of c, which then stands for the item.
+void Parser::represent_compound_groups(const GroupKeys& keys) {
+  const size_t resumed = at_;
+  std::multimap<size_t, size_t> by_size;  // An item precedes those that contain it.
+  for (size_t i = 0; i < keys.all.size(); ++i) {
+    const auto is_part = [&](const auto& entry) {
+      return keys.all[i] != entry.first && to_lower(keys.all[i]).contains(to_lower(entry.first));
+    };
+    if (keys.positions[i] != 0 && std::ranges::any_of(keys.keyed, is_part))
+      by_size.emplace(keys.all[i].size(), i);
+  }
+  for (const size_t i : by_size | std::views::values) {
+    at_ = keys.positions[i];
+    Expr own = expr(keys.all[i], SqlType());
+    names_.represent(own);
+    if (std::string again = expression().sql; again != own.sql)
+      scope_->grouped.emplace_back(std::move(again), own.sql);
+  }
+  at_ = resumed;
+}
+
 // A group has only the key of some values, so the select list is read again with a representative of each.
-void Parser::represent_groups(Query& query, GroupKeys keys, size_t first, size_t end) {
+void Parser::represent_groups(Query& query, const GroupKeys& keys, size_t first, size_t end) {
   constexpr size_t kMaxRepeatedLists = 1000;
   if (++repeated_lists_ > kMaxRepeatedLists)
     typing_.fail("54001", "the statement has too many nested groupings");
-  scope_->grouped = std::move(keys.keyed);
+  scope_->grouped = keys.keyed;
+  if (keys.has_sets) represent_compound_groups(keys);
   const std::vector<Column> before = query.result.columns;
   if (first != 0) select_list(query, first, end);
   for (size_t i = 0; i < std::min(before.size(), query.result.columns.size()); ++i) {

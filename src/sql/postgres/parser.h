@@ -50,6 +50,7 @@ class Parser : private TokenCursor {
   struct GroupKeys {
     std::vector<std::string> values = {};  // the SQL of the items of GROUP BY, apart from grouping sets
     std::vector<std::string> all = {};     // with grouping sets
+    std::vector<size_t> positions = {};    // the first token of each of those, or 0
     decltype(NameScope::grouped) keyed = {};
     bool has_sets = false;
   };
@@ -87,7 +88,8 @@ class Parser : private TokenCursor {
   void select_list(Query& query, size_t first, size_t end);
   void distinct_keys(Query& query, size_t first);
   std::string group_clause(Relation& result, GroupKeys& keys);
-  void represent_groups(Query& query, GroupKeys keys, size_t first, size_t end);
+  void represent_compound_groups(const GroupKeys& keys);
+  void represent_groups(Query& query, const GroupKeys& keys, size_t first, size_t end);
   std::string later_clauses();
   std::string group_item(Relation& result, GroupKeys& keys);
   std::optional<size_t> take_output(const Relation& result, bool is_grouping);

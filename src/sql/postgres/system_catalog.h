@@ -45,6 +45,10 @@ class SystemCatalog {
   virtual bool is_visible(const SqlName& /*relation*/) { return true; }
   // The OID of a table of the cluster that the statement has bound, or 0 for any other name.
   virtual pgwire::Oid table_oid(const SqlName& table) = 0;
+  // Returns the labels of the catalog's enum of this name, or nothing unless there is exactly one such list.
+  virtual Result<std::optional<std::vector<std::string>>> enum_labels(std::string_view /*name*/) {
+    return std::optional<std::vector<std::string>>();
+  }
 
   // A value of `type` (regclass, regtype, regnamespace, regproc, regrole, …) is its OID as a BIGINT. These
   // return SQL that converts from and to a VARCHAR. `literal` is the name if it is a constant.

@@ -118,10 +118,9 @@ Expr built_json(Typing& typing, const Call& call) {
     const bool is_key = is_object && i % 2 == 0;
     if (i > 0) sql += is_object && !is_key ? ", ' : '" : ", ', '";
     const Expr& argument = call.arguments[i];
-    sql += is_key
-               ? fmt::format(", coalesce({}, {})", Typing::host("json_string", {typing.cast_text(argument)}),
-                             raise_sql("22004", "null value not allowed for object key"))
-               : fmt::format(", coalesce({}, 'null')", typing.json_text(argument));
+    sql += is_key ? fmt::format(", coalesce({}, {})", typing.json_key(argument),
+                                raise_sql("22004", "null value not allowed for object key"))
+                  : fmt::format(", coalesce({}, 'null')", typing.json_text(argument));
   }
   const Expr json = expr(sql + (is_object ? ", '}')" : ", ']')"), oid::kJson);
   return call.name.starts_with("jsonb") ? typing.convert(json, oid::kJsonb) : json;

@@ -64,18 +64,20 @@ void Typing::add_logical_types(const SqlName& table, std::span<SqlType* const> c
     SqlType& type = *columns[i];
     type = found.types.size() == columns.size() ? column_type(type, found.types[i], found.are_shown)
                                                 : view_column_type(type);
-    if (type.logical != nullptr && !logical_type_named(logical_name(*type.logical)))
-      named_types_.push_back(type.is_list() ? type.element() : type);
+    if (type.logical != nullptr)
+      named_types_.try_emplace(logical_name(*type.logical), type.is_list() ? type.element() : type);
   }
 }
 
-std::optional<SqlType> Typing::logical_type_named(std::string_view name) const {
-  const auto found =
-      std::ranges::find(named_types_, name, [](const SqlType& type) { return logical_name(*type.logical); });
-  if (found != named_types_.end()) return *found;
-  if (name != model::Collation::kCitext) return std::nullopt;
-  const model::LogicalType citext{.kind = model::LogicalType::Kind::kText, .collation = std::string(name)};
-  return column_type(SqlType::of(oid::kText), std::make_shared<const model::LogicalType>(citext), true);
+std::optional<SqlType> Typing::logical_type_named(const std::string& name) {
+  if (const auto found = named_types_.find(name); found != named_types_.end()) return found->second;
+  model::LogicalType type{.kind = model::LogicalType::Kind::kText, .collation = name};
+  if (name != model::Collation::kCitext) {
+    auto labels = checked(catalog().enum_labels(name));
+    if (!labels) return std::nullopt;
+    type = {.kind = model::LogicalType::Kind::kEnum, .name = name, .labels = *std::move(labels)};
+  }
+  return column_type(SqlType::of(oid::kText), std::make_shared<const model::LogicalType>(type), true);
 }
 
 SqlType Typing::probe(const std::vector<Expr>& arguments,
@@ -215,6 +217,7 @@ SqlType Typing::unify(std::span<Expr> values) {
         value.type.logical == nullptr)
       value = to_logical(*this, std::move(value), own->type);
   }
+  settle_characters(*this, values);
   const auto common = [&] {
     std::optional<SqlType> type = SqlType();
     for (const Expr& value : values) type = type ? common_type(*type, value.type) : type;

@@ -2,6 +2,7 @@
 // kept, and later calls return placeholders, so callers need not check each step. One thread.
 #pragma once
 
+#include <map>
 #include <span>
 #include <string>
 #include <vector>
@@ -47,7 +48,8 @@ class Typing {
   }
   // Gives the columns of a table their logical types, whose names casts can then use.
   void add_logical_types(const SqlName& table, std::span<SqlType* const> columns);
-  std::optional<SqlType> logical_type_named(std::string_view name) const;
+  // It also finds citext, and the enums of the catalog.
+  std::optional<SqlType> logical_type_named(const std::string& name);
   // Asks DuckDB for the type of the SQL that `make` returns for stand-ins of the arguments.
   SqlType probe(const std::vector<Expr>& arguments,
                 const std::function<std::string(const std::vector<Expr>&)>& make);
@@ -81,6 +83,8 @@ class Typing {
   std::string output_text(const Expr& value);
   std::string cast_text(const Expr& value);
   std::string json_text(const Expr& value);
+  // Returns the SQL of the JSON string that the value is as the key of an object.
+  std::string json_key(const Expr& value);
   // Returns a call of a function of host_functions.h, whose arguments are VARCHARs.
   static std::string host(std::string_view name, const std::vector<std::string>& arguments);
   // The arguments with which a host function reads or writes a value of this type in the session's zone.
@@ -100,7 +104,7 @@ class Typing {
   const TranslationInput& input_;
   Translated& result_;
   VolatileCalls volatiles_;
-  std::vector<SqlType> named_types_;
+  std::map<std::string, SqlType> named_types_;
   int names_ = 0;
   int lambdas_ = 0;  // the depth of transform()
 };

@@ -322,6 +322,11 @@ class PredicateBuilder {
       const auto* text = is_equality ? values_[index].value.get_if<std::string>() : nullptr;
       const Result<std::string> canonical = text != nullptr ? pgwire::canonical_text(type, *text) : Error{};
       if (!canonical.ok()) continue;
+      // The condition matches no row, but the removal would find the padded text.
+      if (type.kind == model::LogicalType::Kind::kChar && *canonical != *text)
+        return make_error(kQueryInvalid,
+                          "column {} is compared without its trailing blanks; remove them from '{}'",
+                          excerpt(column(node.column).name), excerpt(*text));
       const auto stored = pgwire::stored_texts(type, *canonical);
       std::ranges::move(stored.value_or(std::vector{*canonical}), std::back_inserter(texts));
       if (purges_ && !stored)
@@ -338,7 +343,10 @@ class PredicateBuilder {
   }
 
   Result<Predicate> predicate_of(const ConditionNode& node) const {
-    if (const auto type = node.constants.empty() ? nullptr : converted_type(table_, column(node.column))) {
+    const bool has_value =
+        !node.constants.empty() && (node.kind != ConditionNode::Kind::kNullSafe ||
+                                    values_[node.constants.front()].side != NearestValue::kNull);
+    if (const auto type = has_value ? converted_type(table_, column(node.column)) : nullptr) {
       context_.catalog().read_newest(table_.path, true);
       Result<Predicate> listed = converted_test(node, *type);
       context_.catalog().read_newest(table_.path, false);

@@ -67,6 +67,23 @@ Result<std::set<size_t>> columns_without_sequence(const WritePlan& plan, const T
   return positions;
 }
 
+// Returns the values of a converted column in a type that exact_values() turns into text.
+Result<std::shared_ptr<arrow::Array>> logical_input(const std::shared_ptr<arrow::Array>& array,
+                                                    const model::Column& column,
+                                                    const model::LogicalType& type, bool is_key) {
+  const bool is_list = arrow::is_list_like(array->type_id());
+  const arrow::Type::type scalar = is_list ? array->type()->field(0)->type()->id() : array->type_id();
+  if (is_key && arrow::is_decimal(scalar) && type.kind == model::LogicalType::Kind::kNumeric &&
+      !type.has_one_text())
+    return make_error(kQueryInvalid,
+                      "column {}: a key is identified by its stored text, which a DECIMAL does not "
+                      "determine; give it as a string, or use UPDATE",
+                      column.name);
+  if (scalar != arrow::Type::TIME64) return array;
+  return columnar::from_arrow(
+      arrow::compute::Cast(*array, is_list ? arrow::list(arrow::utf8()) : arrow::utf8()));
+}
+
 }  // namespace
 
 Result<RowConverter> RowConverter::make(const WritePlan& plan, std::vector<size_t> targets, bool utc) {
@@ -105,8 +122,8 @@ Result<TableRows> RowConverter::convert(const arrow::RecordBatch& slice) const {
     const model::LogicalTypePtr logical =
         i < written && !names_stored_rows(targets_[i]) ? converted_type(plan_.table, column) : nullptr;
     auto array = slice.column(static_cast<int>(i));
-    if (logical != nullptr && array->type_id() == arrow::Type::TIME64)
-      array = STROM_TRY(columnar::from_arrow(arrow::compute::Cast(*array, arrow::utf8())));
+    if (logical != nullptr)
+      array = STROM_TRY(logical_input(array, column, *logical, contains(plan_.key, targets_[i])));
     auto values = i < written ? exact_values(array, column.type, utc_,
                                              contains(plan_.key, targets_[i]) ? nullptr : &rounding)
                               : values_read(array, column.type);

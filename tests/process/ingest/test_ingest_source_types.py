@@ -2,7 +2,9 @@
 
 import datetime
 import decimal
+import json
 import os
+import pathlib
 import uuid
 
 import psycopg
@@ -12,12 +14,14 @@ import pytest
 import cli
 import lake
 import sql
-from application_api import rows_of
+from application_api import JSON, rows_of
+from harness import poll
 from http_api import Api
 from indexed import await_complete
 from mirrored import MYSQL, POSTGRES, on
+from postgres_port import failure
 from replica_site import fetch, ingest_server, port  # noqa: F401 (registers the fixture)
-from typed_queries import UUIDS, Generator, literal
+from typed_queries import UUIDS, WORDS, Generator, literal
 
 SEED = int(os.environ.get("STROM_SEED", "1"))
 TYPES = pytest.mark.parametrize("types", [["--types", "source"], []], ids=["source", "stored"])
@@ -70,25 +74,31 @@ def test_generated_queries_return_the_answer_of_the_source(mirror, types, count)
     assert len(refused) < valid * 0.02, "\n".join(sorted(refused, key=len)[:20])
 
 
-RARE_FORMS = [
-    "SELECT count(*) FROM (SELECT ci::text, count(*) FROM plain GROUP BY ci) d",
-    "SELECT count(f) FROM (SELECT length(ci) AS f, ci, count(*) FROM plain GROUP BY ROLLUP (1, 2)) d",
-    "SELECT count(row_to_json) FROM (SELECT row_to_json(t) FROM by_ci t GROUP BY t.ci) d",
-    "SELECT count(*) FROM plain WHERE ci COLLATE \"C\" = 'ADA'",
-    "SELECT count(*) FROM plain WHERE 'ADA' = ANY(ARRAY[ci]::text[])",
-    "SELECT count(*) FROM plain WHERE ARRAY[c] @> '{US}' OR array_position(ARRAY[n], 9.50) = 1",
-    "SELECT count(*) FROM plain WHERE j ? ANY(ARRAY['a', 'n'])",
-    "SELECT length(string_agg(DISTINCT c, ',')) FROM plain",
-    "SELECT count(DISTINCT b) FROM plain a LEFT JOIN by_ci b ON a.id = b.id",
-    "SELECT max(nullif(id, n)) FROM plain",
-    "SELECT length(string_agg(DISTINCT ci, ',')), jsonb_array_length(jsonb_agg(DISTINCT ARRAY[ci])) FROM plain",
-    "SELECT cardinality(array_agg(DISTINCT ci ORDER BY ci DESC)) FROM plain",
-    "SELECT sum(position('a' IN ci)), sum(strpos(ci, 'a')) FROM plain",
-    "SELECT count(*) FROM plain WHERE json_typeof(json_build_object('d', j) -> 'd') = 'object'",
-    "SELECT count(*) FROM plain WHERE c = (CASE WHEN id > 5 THEN 'US '::varchar ELSE vc END)",
-    "WITH RECURSIVE r AS (SELECT 1 AS k, n FROM by_n WHERE n = 0.000001 "
-    "UNION ALL SELECT k + 1, r.n * 0.5 FROM r WHERE k < 4) SELECT sum(n) FROM r",
-]
+@pytest.mark.parametrize("count", [200, pytest.param(2000, marks=pytest.mark.full)])
+def test_generated_queries_in_the_dialect_of_duckdb_return_that_answer_or_warn(mirror, count):
+    generator, api, different, equal = Generator(SEED + count, mirror.is_postgres), Api(mirror.target), [], 0
+    # As the manual says, DuckDB sorts punctuation by its code points.
+    generator.columns = [
+        column._replace(stored=[word for word in WORDS if "_" not in word]) if column.stored is WORDS else column
+        for column in generator.columns
+    ]
+    create_typed_tables(mirror, generator, ["--types", "source"])
+    with mirror.connect() as source:
+        for query in (generator.query() for _ in range(count)):
+            status, response = api.call("POST", "/api/v2/sql", {}, json.dumps({"sql": query, "database": mirror.name}), JSON)
+            # JSON has no form for an interval that could be compared.
+            if status != 200 or response.get("warnings") or query.startswith("SELECT sum(i)"):
+                continue
+            try:
+                theirs = fetch(source, query)
+            except (psycopg.Error, pymysql.Error):
+                continue
+            ours = comparable(tuple(row.values()) for row in response["rows"])
+            equal += ours == theirs
+            if ours != theirs:
+                different.append(f"{query}\n  Strom {ours!r:.200}\n  source {theirs!r:.200}")
+    assert not different, f"STROM_SEED={SEED}, {len(different)} differ\n" + "\n".join(sorted(different, key=len)[:20])
+    assert equal > count * 0.6
 
 
 @on(*POSTGRES)
@@ -96,13 +106,16 @@ RARE_FORMS = [
 def test_rarer_forms_return_the_answer_of_the_source(mirror, types):
     create_typed_tables(mirror, Generator(SEED, True), types)
     different = []
+    equal, loud = (part.splitlines()[1:] for part in pathlib.Path(__file__).with_name("rare_queries.sql").read_text().split("\n\n"))
     with mirror.connect() as source, port(mirror) as strom:
-        for query in RARE_FORMS:
+        for query in equal + loud:
+            strom.warnings.clear()
             try:
                 ours = comparable(fetch(strom, query))
             except psycopg.Error as error:
                 ours = error
-            if ours != (theirs := fetch(source, query)):
+            is_loud = isinstance(ours, psycopg.Error) or strom.warnings
+            if ours != (theirs := fetch(source, query)) and not (is_loud and query in loud):
                 different.append(f"{query}\n  Strom {ours}\n  source {theirs}")
     assert not different, "\n".join(different)
 
@@ -153,7 +166,10 @@ def test_only_the_option_changes_the_types_of_results(mirror):
     counted = f"SELECT count(*) FROM {mirror.name}.orders o WHERE "
     assert "cast_to_type('LABEL'" in cli.run(mirror.target, "sql", counted + "o.level >= 'high'").stderr
     assert sql.values(mirror.target, counted + "level >= cast_to_type('high', level)") == [(2,)]
-    assert "PostgreSQL port" in cli.run(mirror.target, "sql", counted + "doc = '[ ]'").stderr
+    for condition in ("doc = '[ ]'", "doc -> 'n' > '10'", "amount = '9.54'", "country = 'US '", "country LIKE 'U_'"):
+        assert "PostgreSQL port" in cli.run(mirror.target, "sql", counted + condition).stderr, condition
+    harmless = "SELECT row_number() OVER (ORDER BY amount), doc, country || ', ' FROM orders WHERE doc ->> 'n' = '9' AND amount = '9.50'"
+    assert len(sql.values(mirror.target, "--database", mirror.name, harmless)) == 1
 
 
 @on(*POSTGRES)
@@ -189,6 +205,129 @@ def test_new_labels_and_larger_scales_count_from_their_first_row(mirror):
         )
         mirror.sync()
         assert fetch(strom, query) == mirror.execute(query)
+
+
+@on(*POSTGRES)
+def test_an_enum_has_the_labels_of_its_source_without_a_table_in_the_query(mirror):
+    mirror.execute(*ORDERS)
+    mirror.start("--types", "source")
+    queries = [
+        "SELECT 'high'::priority > 'low', enum_first(NULL::priority), enum_last(NULL::public.priority)",
+        "WITH floor AS (SELECT 'normal'::priority AS l) SELECT count(*) FROM floor, orders WHERE level > l",
+        "SELECT l, count(id) FROM unnest(enum_range(NULL::priority)) l LEFT JOIN orders ON level = l GROUP BY l ORDER BY l",
+        "SELECT unnest(enum_range(max(level))) FROM orders",
+        "SELECT enumlabel FROM pg_enum ORDER BY enumsortorder",
+    ]
+    changes = ["SELECT", "ALTER TYPE priority ADD VALUE 'none' BEFORE 'low'", "ALTER TYPE priority RENAME VALUE 'urgent' TO 'now'"]
+    with port(mirror) as strom:
+        for change in changes:
+            mirror.execute(change)
+            mirror.sync()
+            for query in queries:
+                assert fetch(strom, query) == mirror.execute(query), (change, query)
+        assert failure(strom, "SELECT 'x'::other")[0] == "42704"
+
+
+@on(POSTGRES[0])
+def test_labels_that_would_overfill_a_table_do_not_stop_it(mirror):
+    labels = ", ".join(f"'{number:060}'" for number in range(500, 0, -1))
+    columns = ", ".join(f"c{number} wide" for number in range(30))
+    mirror.execute(f"CREATE TYPE wide AS ENUM ({labels})", f"CREATE TABLE t (id int PRIMARY KEY, {columns})")
+    mirror.execute(f"INSERT INTO t (id, c0, c29) VALUES (1, '{1:060}', '{1:060}'), (2, '{2:060}', '{2:060}')")
+    mirror.start("--types", "source")
+    with port(mirror) as strom:
+        assert fetch(strom, "SELECT id FROM t ORDER BY c0") == [(2,), (1,)]
+        assert "cannot order" in failure(strom, "SELECT id FROM t ORDER BY c29")[1]
+
+
+@on(POSTGRES[0])
+def test_a_removal_from_the_lake_takes_exactly_the_rows_of_its_condition(mirror):
+    mirror.execute(
+        "CREATE TABLE log (code char(3))",
+        "INSERT INTO log VALUES ('8'), ('9')",
+        "CREATE TABLE t (id int PRIMARY KEY, ref uuid)",
+        f"INSERT INTO t VALUES (1, NULL), (2, '{UUIDS[0]}')",
+    )
+    mirror.start("--types", "source", "--append-only", "log", "--set", "table.datalake.enabled=true")
+    write = ["sql", "--write", "--database", mirror.name]
+    assert "trailing blanks" in cli.failure(mirror.target, *write, "DELETE FROM log WHERE code = '8  '")
+    cli.strom(mirror.target, *write, "DELETE FROM log WHERE code = '9'")
+    assert sql.values(mirror.target, "--database", mirror.name, "SELECT code FROM log") == [("8",)]
+
+    lake.sync(mirror.target, f"{mirror.name}.t")
+    mirror.execute("DELETE FROM t WHERE id = 1")
+    mirror.sync()
+    lake.sync(mirror.target, f"{mirror.name}.t")
+    cli.strom(mirror.target, *write, "DELETE FROM t WHERE id = 1 AND ref IS NOT DISTINCT FROM NULL PURGE")
+    files = f"{lake.table_location('iceberg', mirror.target.warehouse, 't', mirror.name)}/**/*.parquet"
+    stored = f"SELECT DISTINCT id FROM read_parquet('{files}', union_by_name = true) WHERE id IS NOT NULL"
+    cli.strom(mirror.target, *write, "ALTER TABLE t SET ('iceberg.history.expire.max-snapshot-age-ms' = 1)")
+    lake.sync(mirror.target, f"{mirror.name}.t")
+    poll(lambda: cli.run(mirror.target, "sql", "--output", "csv", stored).stdout.split() == ["id", "2"], "a file has row 1")
+
+
+@on(POSTGRES[0])
+def test_converted_rows_are_written_back_or_refused(mirror):
+    mirror.execute(
+        "CREATE TABLE t (id int PRIMARY KEY, slots time(6)[])",
+        "INSERT INTO t VALUES (1, '{9:30}')",
+        "CREATE TABLE n (id numeric PRIMARY KEY, v int)",
+        "INSERT INTO n VALUES (1, 0), (2.25, 0)",
+    )
+    mirror.start("--types", "source")
+    write = ["sql", "--write", "--database", mirror.name]
+    cli.strom(mirror.target, *write, "UPDATE t SET slots = list_append(slots, TIME '10:00')")
+    assert [row["slots"] for row in mirror.rows("t")] == [["09:30:00", "10:00:00"]]
+    assert "use UPDATE" in cli.failure(mirror.target, *write, "INSERT INTO n SELECT id, v + 1 FROM n")
+    cli.strom(mirror.target, *write, "UPDATE n SET v = v + 1; INSERT INTO n VALUES ('2.25', 5)")
+    assert {row["id"]: row["v"] for row in mirror.rows("n")} == {"1": 1, "2.25": 5}
+
+
+@on(*POSTGRES)
+@TYPES
+def test_an_explicit_collation_applies_to_both_operands(mirror, types):
+    mirror.execute(
+        "CREATE COLLATION ci (provider = icu, locale = 'und-u-ks-level2', deterministic = false)",
+        "CREATE TABLE t (id int PRIMARY KEY, g text COLLATE ci)",
+        "INSERT INTO t VALUES (1, 'Ada'), (2, 'ada'), (3, 'Grace')",
+    )
+    mirror.start(*types)
+    conditions = ["a.g = 'Ada'", "a.g = 'Ada' {}", "a.g LIKE 'A%' {}", "a.g {} = b.g", "a.g ~ ('^A' {})", "a.g IN ('ada' {}, 'x')"]
+    with port(mirror) as strom:
+        for condition in conditions:
+            query = "SELECT a.id, b.id FROM t a, t b WHERE " + condition.format('COLLATE "C"') + " ORDER BY 1, 2"
+            assert fetch(strom, query) == mirror.execute(query), query
+
+
+@on(*MYSQL)
+def test_the_collation_of_a_pattern_counts(mirror):
+    mirror.execute(
+        "CREATE TABLE t (id int PRIMARY KEY, g varchar(9) COLLATE utf8mb4_general_ci, b varchar(9) COLLATE utf8mb4_bin)",
+        "INSERT INTO t VALUES (1, 'Ada', 'ada'), (2, 'ada', 'ada'), (3, 'Grace', 'x')",
+        "ALTER TABLE t ADD tags set('a', 'b') DEFAULT 'a'",
+    )
+    mirror.start()
+    with port(mirror) as strom:
+        for condition in ("'ADA L' LIKE concat(g, '%')", "instr('xADA', g) = 2", "g LIKE b", "b LIKE g"):
+            query = f"SELECT id FROM t WHERE {condition} ORDER BY id"
+            assert fetch(strom, query) == mirror.execute(query), query
+        latest = "SELECT a.id, b.id FROM t a ASOF JOIN (SELECT g, id FROM t WHERE id = 1) b USING (g, id) ORDER BY 1"
+        assert fetch(strom, latest) == [(1, 1), (2, 1)]
+        assert (fetch(strom, "SELECT string_agg(tags, '') FROM t"), strom.warnings) == ([("aaa",)], [])
+
+
+@on(*MYSQL)
+def test_a_key_is_found_without_its_marks_and_variation_selectors(mirror):
+    mirror.execute(
+        "CREATE TABLE t (id int PRIMARY KEY, name varchar(9) COLLATE utf8mb4_unicode_520_ci)",
+        "INSERT INTO t VALUES (1, '1\ufe0f\u20e3'), (2, '1'), (3, '\u2764\ufe0f'), (4, 'a\ufe20')",
+    )
+    mirror.start("--types", "source", "--set", "table.index.by_name=name")
+    await_complete(mirror.target, f"{mirror.name}.t")
+    with port(mirror) as strom:
+        for text in ("1", "\u2764", "a"):
+            query = f"SELECT id FROM t WHERE name = '{text}' ORDER BY id"
+            assert fetch(strom, query) == sql.values(mirror.target, "--database", mirror.name, query) == mirror.execute(query) != []
 
 
 @on(POSTGRES[0])
@@ -229,7 +368,7 @@ def test_the_port_compares_the_columns_of_a_view_as_those_of_its_table(mirror):
     mirror.start("--types", "source")
     cli.strom(mirror.target, "sql", "--write", "--database", mirror.name, "CREATE VIEW shown AS SELECT * FROM orders")
     with port(mirror) as strom:
-        for condition in ("level >= 'high'", "doc::jsonb = '{\"n\":9.0}'", "amount > 9.9", "wait > '1 day'"):
+        for condition in ("level >= 'high'", "level > 'low'::priority", "doc::jsonb = '{\"n\":9.0}'", "amount > 9.9", "wait > '1 day'"):
             query = "SELECT id, level FROM {table} WHERE " + condition + " ORDER BY level"
             assert fetch(strom, query.replace("{table}", "shown")) == mirror.execute(query.replace("{table}", "orders")) != []
         assert strom.warnings == []
