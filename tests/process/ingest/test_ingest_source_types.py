@@ -106,7 +106,8 @@ def test_generated_queries_in_the_dialect_of_duckdb_return_that_answer_or_warn(m
 def test_rarer_forms_return_the_answer_of_the_source(mirror, types):
     create_typed_tables(mirror, Generator(SEED, True), types)
     different = []
-    equal, loud = (part.splitlines()[1:] for part in pathlib.Path(__file__).with_name("rare_queries.sql").read_text().split("\n\n"))
+    parts = pathlib.Path(__file__).with_name("rare_queries.sql").read_text().split("\n\n")
+    equal, loud = (part.splitlines()[1:] for part in parts)
     with mirror.connect() as source, port(mirror) as strom:
         for query in equal + loud:
             strom.warnings.clear()
@@ -168,7 +169,8 @@ def test_only_the_option_changes_the_types_of_results(mirror):
     assert sql.values(mirror.target, counted + "level >= cast_to_type('high', level)") == [(2,)]
     for condition in ("doc = '[ ]'", "doc -> 'n' > '10'", "amount = '9.54'", "country = 'US '", "country LIKE 'U_'"):
         assert "PostgreSQL port" in cli.run(mirror.target, "sql", counted + condition).stderr, condition
-    harmless = "SELECT row_number() OVER (ORDER BY amount), doc, country || ', ' FROM orders WHERE doc ->> 'n' = '9' AND amount = '9.50'"
+    harmless = "SELECT row_number() OVER (ORDER BY amount), doc, country || ', ' FROM orders"
+    harmless += " WHERE doc ->> 'n' = '9' AND amount = '9.50'"
     assert len(sql.values(mirror.target, "--database", mirror.name, harmless)) == 1
 
 
@@ -218,7 +220,7 @@ def test_an_enum_has_the_labels_of_its_source_without_a_table_in_the_query(mirro
         "SELECT unnest(enum_range(max(level))) FROM orders",
         "SELECT enumlabel FROM pg_enum ORDER BY enumsortorder",
     ]
-    changes = ["SELECT", "ALTER TYPE priority ADD VALUE 'none' BEFORE 'low'", "ALTER TYPE priority RENAME VALUE 'urgent' TO 'now'"]
+    changes = ["SELECT", "ALTER TYPE priority ADD VALUE 'no' BEFORE 'low'", "ALTER TYPE priority RENAME VALUE 'urgent' TO 'now'"]
     with port(mirror) as strom:
         for change in changes:
             mirror.execute(change)
@@ -292,7 +294,7 @@ def test_an_explicit_collation_applies_to_both_operands(mirror, types):
         "INSERT INTO t VALUES (1, 'Ada'), (2, 'ada'), (3, 'Grace')",
     )
     mirror.start(*types)
-    conditions = ["a.g = 'Ada'", "a.g = 'Ada' {}", "a.g LIKE 'A%' {}", "a.g {} = b.g", "a.g ~ ('^A' {})", "a.g IN ('ada' {}, 'x')"]
+    conditions = ["a.g = 'Ada'", "a.g = 'Ada' {}", "a.g LIKE 'A%' {}", "a.g {} = b.g", "a.g ~ ('^A' {})", "a.g IN ('ada' {}, '')"]
     with port(mirror) as strom:
         for condition in conditions:
             query = "SELECT a.id, b.id FROM t a, t b WHERE " + condition.format('COLLATE "C"') + " ORDER BY 1, 2"
@@ -327,7 +329,8 @@ def test_a_key_is_found_without_its_marks_and_variation_selectors(mirror):
     with port(mirror) as strom:
         for text in ("1", "\u2764", "a"):
             query = f"SELECT id FROM t WHERE name = '{text}' ORDER BY id"
-            assert fetch(strom, query) == sql.values(mirror.target, "--database", mirror.name, query) == mirror.execute(query) != []
+            assert fetch(strom, query) == mirror.execute(query) != []
+            assert sql.values(mirror.target, "--database", mirror.name, query) == mirror.execute(query)
 
 
 @on(POSTGRES[0])
@@ -368,7 +371,8 @@ def test_the_port_compares_the_columns_of_a_view_as_those_of_its_table(mirror):
     mirror.start("--types", "source")
     cli.strom(mirror.target, "sql", "--write", "--database", mirror.name, "CREATE VIEW shown AS SELECT * FROM orders")
     with port(mirror) as strom:
-        for condition in ("level >= 'high'", "level > 'low'::priority", "doc::jsonb = '{\"n\":9.0}'", "amount > 9.9", "wait > '1 day'"):
+        of_levels = ("level >= 'high'", "level > 'low'::priority")
+        for condition in (*of_levels, "doc::jsonb = '{\"n\":9.0}'", "amount > 9.9", "wait > '1 day'"):
             query = "SELECT id, level FROM {table} WHERE " + condition + " ORDER BY level"
             assert fetch(strom, query.replace("{table}", "shown")) == mirror.execute(query.replace("{table}", "orders")) != []
         assert strom.warnings == []
