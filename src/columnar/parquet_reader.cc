@@ -95,9 +95,11 @@ class ParquetCursor {
     const auto nanos = [](const auto& field) { return has_nanoseconds(*field->type()); };
     if (std::ranges::any_of(schema->fields(), nanos)) {
       STROM_TRY(add_part(STROM_TRY(open_reader(file, true, {})), rules, true));
-    } else if (const auto leaves = use_dictionaries(*reader, resolved, selection); !leaves.empty()) {
+    } else {
       // Dictionaries end a batch with its row group, so a second reader would get out of step.
-      reader = STROM_TRY(open_reader(file, false, leaves));
+      const std::vector<int> leaves = use_dictionaries(*reader, resolved, selection);
+      narrow_decimals_ = use_narrow_decimals(*reader, resolved, selection);
+      if (!leaves.empty() || narrow_decimals_) reader = STROM_TRY(open_reader(file, false, leaves));
     }
     return add_part(std::move(reader), rules, false);
   }
@@ -160,6 +162,7 @@ class ParquetCursor {
     arrow_properties.set_batch_size(batch_rows_of(*footer_));
     arrow_properties.set_coerce_int96_timestamp_unit(nanoseconds ? arrow::TimeUnit::NANO
                                                                  : arrow::TimeUnit::MICRO);
+    arrow_properties.set_smallest_decimal_enabled(narrow_decimals_);
     for (const int leaf : dictionary_leaves) arrow_properties.set_read_dictionary(leaf, true);
     return from_arrow(builder.properties(arrow_properties)->Build());
   }
@@ -206,8 +209,7 @@ class ParquetCursor {
     std::vector<int> leaves;
     arrow::FieldVector fields = schema_->fields();
     for (auto& field : fields) {
-      if (field->type()->id() != arrow::Type::STRING || !selection.dictionaries.contains(field->name()))
-        continue;
+      if (field->type()->id() != arrow::Type::STRING || !selection.compact.contains(field->name())) continue;
       const auto* leaf = stored_leaf(reader, resolved, field->name());
       if (leaf == nullptr || leaf->field->type()->id() != arrow::Type::STRING ||
           !has_small_dictionaries(*footer_, groups_, leaf->column_index))
@@ -217,6 +219,31 @@ class ParquetCursor {
     }
     if (!leaves.empty()) schema_ = arrow::schema(std::move(fields));
     return leaves;
+  }
+
+  // A reader narrows all its decimals or none. If it may, this changes their types in the wanted schema.
+  bool use_narrow_decimals(const Reader& reader, const std::vector<ResolvedColumn>& resolved,
+                           const ParquetSelection& selection) {
+    arrow::FieldVector fields = schema_->fields();
+    std::ptrdiff_t narrowed = 0;
+    for (auto& field : fields) {
+      if (field->type()->id() != arrow::Type::DECIMAL128 || !selection.compact.contains(field->name()))
+        continue;
+      const auto* leaf = stored_leaf(reader, resolved, field->name());
+      if (leaf == nullptr || !leaf->field->type()->Equals(*field->type())) continue;
+      const parquet::Type::type stored = footer_->schema()->Column(leaf->column_index)->physical_type();
+      if (stored != parquet::Type::INT32 && stored != parquet::Type::INT64) continue;
+      const auto& type = static_cast<const arrow::DecimalType&>(*field->type());
+      field = field->WithType(arrow::smallest_decimal(type.precision(), type.scale()));
+      ++narrowed;
+    }
+    const auto is_decimal = [this](int leaf) {
+      return footer_->schema()->Column(leaf)->logical_type()->is_decimal();
+    };
+    if (narrowed == 0 || narrowed != std::ranges::count_if(stored_leaves(reader, resolved), is_decimal))
+      return false;
+    schema_ = arrow::schema(std::move(fields));
+    return true;
   }
 
   Status add_part(std::unique_ptr<Reader> reader, const ColumnRules& rules, bool nanoseconds) {
@@ -275,6 +302,7 @@ class ParquetCursor {
   std::vector<Part> parts_;
   std::vector<RowGroup> groups_;
   bool whole_chunks_ = false;  // Each column chunk is one read.
+  bool narrow_decimals_ = false;
   int64_t rows_left_ = 0;
   std::shared_ptr<const std::vector<bool>> deleted_;
   size_t group_ = 0;  // of the next row; only kept up to date if there are deleted rows

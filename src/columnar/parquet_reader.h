@@ -20,8 +20,9 @@ struct ParquetSelection {
   int64_t end_row = INT64_MAX;
   std::optional<int64_t> file_rows = std::nullopt;  // kCorruptRecord if the file has another number
   std::shared_ptr<const std::vector<bool>> deleted = nullptr;  // by position in the file
-  // These string columns are returned as Arrow dictionaries if the file stores them with small ones.
-  std::set<std::string> dictionaries = {};
+  // These columns may keep their stored form. A string is an Arrow dictionary if the file has small ones for
+  // it, and a decimal that is stored as an integer has 32 or 64 bits.
+  std::set<std::string> compact = {};
   // Neighbouring column chunks are fetched in one request. The stream then holds up to two row groups of 16
   // MiB.
   bool coalesce_reads = false;

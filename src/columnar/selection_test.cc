@@ -52,7 +52,7 @@ class RowGroupSelection : public testing::Test {
     BatchStream stream = STROM_TRY(read_parquet(store, "/file", bytes, schema, {}, selection));
     std::vector<int64_t> ids;
     while (const Batch batch = STROM_TRY(stream())) {
-      EXPECT_EQ(batch->column(1)->type_id() == arrow::Type::DICTIONARY, !selection.dictionaries.empty());
+      EXPECT_EQ(batch->column(1)->type_id() == arrow::Type::DICTIONARY, !selection.compact.empty());
       const auto names = STROM_TRY(convert(batch->column(1), arrow::utf8()));
       for (int64_t row = 0; row < batch->num_rows(); ++row) {
         ids.push_back(value_at(*batch->column(0), row).get<int64_t>());
@@ -80,7 +80,7 @@ TEST_F(RowGroupSelection, SharesOfAFileReturnTheLiveRowsOfTheMatchingGroupsOnce)
       if (id >= std::ssize(*deleted) || !(*deleted)[static_cast<size_t>(id)]) expected.push_back(id);
     }
     ParquetSelection selection{.ranges = {{"id", min, max}}, .end_row = any_row(), .deleted = deleted};
-    if (seed % 2 == 0) selection.dictionaries = {"name"};
+    if (seed % 2 == 0) selection.compact = {"name"};
     std::vector<int64_t> ids = read_ids(selection).value();
     selection.first_row = std::exchange(selection.end_row, INT64_MAX);
     const std::vector<int64_t> later = read_ids(selection).value();
@@ -102,6 +102,74 @@ TEST_F(RowGroupSelection, ARangeOfAnotherTypeSkipsNothing) {
 
 TEST_F(RowGroupSelection, AnotherRowCountThanTheManifestsIsCorruption) {
   EXPECT_EQ(read_ids({.file_rows = kFileRows + 1}).code(), ErrorCode::kCorruptRecord);
+}
+
+// Returns the row's value in a column of this precision. The first two are its extremes, and some are null.
+std::optional<arrow::Decimal128> decimal_at(int32_t precision, int64_t row) {
+  const arrow::Decimal128 most = arrow::Decimal128::GetMaxValue(precision);
+  if (row < 2) return row == 0 ? most : arrow::Decimal128(-most);
+  return row % 7 == 0 ? std::nullopt : std::optional(arrow::Decimal128(row - 500));
+}
+
+TEST(NarrowDecimals, HaveTheSameValuesAndAreReadOnlyIfEveryDecimalMayBe) {
+  ASSERT_TRUE(initialize_arrow().ok());
+  const std::map<std::string, int32_t> precisions{{"a", 3}, {"b", 9}, {"c", 10}, {"d", 18}, {"wide", 19}};
+  arrow::FieldVector fields;
+  arrow::ArrayVector columns;
+  for (const auto& [name, precision] : precisions) {
+    arrow::Decimal128Builder builder(arrow::decimal128(precision, 2));
+    for (int64_t row = 0; row < kFileRows; ++row) {
+      const auto value = decimal_at(precision, row);
+      ASSERT_TRUE((value ? builder.Append(*value) : builder.AppendNull()).ok());
+    }
+    columns.push_back(*builder.Finish());
+    fields.push_back(arrow::field(name, builder.type()));
+  }
+  lake::MemoryStore store;
+  const auto sink = *arrow::io::BufferOutputStream::Create();
+  const auto properties = parquet::WriterProperties::Builder().enable_store_decimal_as_integer()->build();
+  ASSERT_TRUE(parquet::arrow::WriteTable(*arrow::Table::Make(arrow::schema(fields), columns),
+                                         arrow::default_memory_pool(), sink, kGroupRows, properties)
+                  .ok());
+  const auto content = *sink->Finish();
+  ASSERT_TRUE(store.write("/file", Buffer(content->data(), content->data() + content->size())).ok());
+  int narrow_reads = 0;
+  for (unsigned seed = 1; seed <= 100; ++seed) {
+    std::mt19937 random(seed);
+    auto deleted = std::make_shared<std::vector<bool>>(kFileRows);
+    for (size_t row = 2; row < deleted->size(); ++row)
+      (*deleted)[row] = random() % (seed % 2 == 0 ? 2 : 50) == 0;
+    ParquetSelection selection{.deleted = deleted};
+    arrow::FieldVector wanted;
+    bool is_narrow = true;
+    for (const auto& field : fields) {
+      if (random() % 2 == 0) continue;
+      const uint32_t kind = random() % 10;
+      wanted.push_back(kind == 0 ? field->WithType(arrow::decimal128(20, 2)) : field);
+      if (kind != 1) selection.compact.insert(field->name());
+      is_narrow = is_narrow && kind > 1 && field->name() != "wide";
+    }
+    narrow_reads += is_narrow && !wanted.empty() ? 1 : 0;
+    BatchStream stream =
+        read_parquet(store, "/file", content->size(), arrow::schema(wanted), {}, selection).value();
+    int64_t row = 0;
+    while (const Batch batch = stream().value()) {
+      for (const auto& column : batch->columns())
+        ASSERT_EQ(column->type_id() != arrow::Type::DECIMAL128, is_narrow) << "seed " << seed;
+      const Batch plain = conform(batch, arrow::schema(wanted)).value();
+      for (int64_t at = 0; at < plain->num_rows(); ++at, ++row) {
+        while ((*deleted)[static_cast<size_t>(row)]) ++row;
+        for (int i = 0; i < plain->num_columns(); ++i) {
+          const auto& values = static_cast<const arrow::Decimal128Array&>(*plain->column(i));
+          ASSERT_EQ(values.IsNull(at) ? std::nullopt : std::optional(arrow::Decimal128(values.Value(at))),
+                    decimal_at(precisions.at(plain->column_name(i)), row))
+              << "seed " << seed;
+        }
+      }
+    }
+    EXPECT_EQ(std::count(deleted->begin() + row, deleted->end(), false), 0) << "seed " << seed;
+  }
+  EXPECT_GT(narrow_reads, 10);
 }
 
 // Returns incompressible columns, and stores them as "/wide".

@@ -194,16 +194,16 @@ Status ScanParts::check_running() const {
 }
 
 SplitRead ScanParts::split_read(std::vector<std::string> key, std::vector<std::string> extra) const {
-  std::set<std::string> dictionaries;
+  std::set<std::string> compact;
   for (const std::string& name : key) add_once(extra, name);
   for (const std::string& name : request_.columns) {
     if (name != kChangeColumn || !is_system_column(request_.table, name)) add_once(extra, name);
-    if (request_.dictionaries && std::ranges::count(key, name) == 0) dictionaries.insert(name);
+    if (request_.compact && std::ranges::count(key, name) == 0) compact.insert(name);
   }
   return {.schema = schema_of(request_.table, extra),
           .key = std::move(key),
           .ranges = ranges_,
-          .dictionaries = std::move(dictionaries),
+          .compact = std::move(compact),
           .merge_bytes = source_.merge_bytes,
           .divide_files = !request_.ordered};
 }
@@ -229,7 +229,7 @@ Result<Batch> ScanParts::project(const Batch& batch, int32_t bucket) const {
       columns.push_back(std::move(column));
     }
   }
-  return batch_with_dictionaries(schema_, rows, std::move(columns));
+  return batch_with_compact_columns(schema_, rows, std::move(columns));
 }
 
 BatchStream ScanParts::projected(BatchStream stream, int32_t bucket) const {

@@ -51,8 +51,8 @@ struct ScanRequest {
   bool ordered = false;    // each bucket of a log is read by one cursor, in offset order
   bool resumable = false;  // UnionScan::resume() will be called
 
-  // A string column of a batch may be an Arrow dictionary, unlike in the scan's schema.
-  bool dictionaries = false;
+  // A column of a batch may be an Arrow dictionary or a narrow decimal, unlike in the scan's schema.
+  bool compact = false;
 
   // Of a log or changelog: the wanted values of the timestamp column. Like `filter`, it is only used to skip
   // data, so the caller must still filter the rows.

@@ -30,6 +30,11 @@ using FilesPtr = std::shared_ptr<const columnar::SplitFiles>;
 using ReadPtr = std::shared_ptr<const SplitRead>;
 using DeletedPositions = SharedLoad<std::vector<bool>>;
 
+bool is_compact(const std::shared_ptr<arrow::Array>& column) {
+  const arrow::Type::type id = column->type_id();
+  return id == arrow::Type::DICTIONARY || id == arrow::Type::DECIMAL32 || id == arrow::Type::DECIMAL64;
+}
+
 // `positions` tells where each column of `schema` is in the batch, or is -1.
 Result<Batch> as_table_columns(const Batch& batch, const columnar::SchemaPtr& schema,
                                const std::vector<int>& positions) {
@@ -39,8 +44,7 @@ Result<Batch> as_table_columns(const Batch& batch, const columnar::SchemaPtr& sc
     if (positions[i] < 0) {
       columns.push_back(
           STROM_TRY(columnar::from_arrow(arrow::MakeArrayOfNull(field.type(), batch->num_rows()))));
-    } else if (const auto stored = batch->column(positions[i]);
-               stored->type_id() == arrow::Type::DICTIONARY) {
+    } else if (const auto stored = batch->column(positions[i]); is_compact(stored)) {
       columns.push_back(stored);
     } else {
       auto column = columnar::convert(stored, field.type());
@@ -48,7 +52,7 @@ Result<Batch> as_table_columns(const Batch& batch, const columnar::SchemaPtr& sc
       columns.push_back(*std::move(column));
     }
   }
-  return batch_with_dictionaries(schema, batch->num_rows(), std::move(columns));
+  return batch_with_compact_columns(schema, batch->num_rows(), std::move(columns));
 }
 
 Result<BatchStream> read_plain_file(const columnar::SplitFiles& files, const PlainFile& file,
@@ -60,8 +64,8 @@ Result<BatchStream> read_plain_file(const columnar::SplitFiles& files, const Pla
     positions.push_back(field == nullptr ? -1 : static_cast<int>(in_lake.size()));
     if (field == nullptr) continue;
     in_lake.push_back(field);
-    if (column->type()->id() == arrow::Type::STRING && read.dictionaries.contains(column->name()))
-      selection.dictionaries.insert(field->name());
+    if (column->type()->Equals(*field->type()) && read.compact.contains(column->name()))
+      selection.compact.insert(field->name());
     for (const columnar::ColumnRange& range : read.ranges) {
       if (range.column == column->name()) selection.ranges.push_back({field->name(), range.min, range.max});
     }
@@ -183,13 +187,13 @@ BatchStream no_batches() {
   return []() -> Result<Batch> { return Batch(); };
 }
 
-Batch batch_with_dictionaries(const columnar::SchemaPtr& schema, int64_t rows, arrow::ArrayVector columns) {
-  const auto is_dictionary = [](const auto& column) { return column->type_id() == arrow::Type::DICTIONARY; };
-  if (std::ranges::none_of(columns, is_dictionary))
+Batch batch_with_compact_columns(const columnar::SchemaPtr& schema, int64_t rows,
+                                 arrow::ArrayVector columns) {
+  if (std::ranges::none_of(columns, is_compact))
     return arrow::RecordBatch::Make(schema, rows, std::move(columns));
   arrow::FieldVector fields = schema->fields();
   for (size_t i = 0; i < fields.size(); ++i) {
-    if (is_dictionary(columns[i])) fields[i] = fields[i]->WithType(columns[i]->type());
+    if (is_compact(columns[i])) fields[i] = fields[i]->WithType(columns[i]->type());
   }
   return arrow::RecordBatch::Make(arrow::schema(std::move(fields)), rows, std::move(columns));
 }

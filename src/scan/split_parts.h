@@ -21,7 +21,7 @@ struct SplitRead {
   columnar::SchemaPtr schema;    // as for Split::open; it includes `key`
   std::vector<std::string> key;  // the columns that identify a row in its bucket; none for a log table
   std::vector<columnar::ColumnRange> ranges = {};  // row groups that they rule out are skipped
-  std::set<std::string> dictionaries = {};         // see ParquetSelection
+  std::set<std::string> compact = {};              // see ParquetSelection
   size_t merge_bytes = 0;                          // for the keys of newer records
   bool divide_files = true;                        // false: at most one part reads a file
   // How much of `merge_bytes` a changelog tail takes. If not null, it is set before a part is opened.
@@ -40,8 +40,8 @@ columnar::BatchStream counted_rows(int64_t rows);
 // About how many parts split_parts() makes of a split with plain files.
 size_t divided_parts(const columnar::Split& split);
 
-// A batch of `schema` with these columns, except that dictionaries keep their type.
-columnar::Batch batch_with_dictionaries(const columnar::SchemaPtr& schema, int64_t rows,
-                                        std::vector<std::shared_ptr<arrow::Array>> columns);
+// A batch of `schema` with these columns, except that dictionaries and narrow decimals keep their type.
+columnar::Batch batch_with_compact_columns(const columnar::SchemaPtr& schema, int64_t rows,
+                                           std::vector<std::shared_ptr<arrow::Array>> columns);
 
 }  // namespace strom::scan

@@ -344,7 +344,7 @@ std::optional<Predicate> DerivedFilters::bound(scan::ScanRequest& request) {
   scan::TopBound& bound = **found;
   stored_rows_ = bound.stored_rows;
   request.filter = Predicate::all_of({std::move(request.filter), std::move(bound.pruning)});
-  request.dictionaries = false;
+  request.compact = false;
   request.filtered_snapshot = bound.snapshot;
   request.short_index = std::move(bound.short_index);
   return std::move(bound.exact);

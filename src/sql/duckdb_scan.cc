@@ -23,7 +23,7 @@ class ScanThread {
 
   SqlCatalog& catalog() const { return running_->catalog; }
 
-  // A feed takes one schema, so it is opened again whenever a column starts or stops being a dictionary.
+  // A feed takes one schema, so it is opened again whenever the Arrow type of a column changes.
   Status produce(duckdb_v2_table_function_exec_info_handle info, duckdb_v2_context_handle context) {
     if (schema_ == nullptr) {
       if (counted_ == 0) waiting_ = STROM_TRY(pull());

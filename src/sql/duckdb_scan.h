@@ -12,7 +12,7 @@ namespace strom::sql {
 struct OpenScan {
   size_t parallelism = 1;
   // Makes the stream of one thread. Together the streams return every row, in batches that have the wanted
-  // columns. A string column may be a dictionary in some batches. Batches without columns
+  // columns. A column may be a dictionary or a narrow decimal in some batches. Batches without columns
   // stand for a BOOLEAN column of true. The function outlives its streams.
   std::function<columnar::BatchStream()> cursor;
   std::function<double()> progress;  // from 0 to 1

@@ -312,7 +312,7 @@ Status open_scan(DerivedFilters& derived, duckdb_v2_table_function_init_global_i
   request.only_counted = columns.empty();
   request.cut = catalog.begin_scan(bound.reference);
   request.with_expired_rows = catalog.deletes_from(request.table.path);
-  request.dictionaries = bound.reference.is_plain();
+  request.compact = bound.reference.is_plain();
   std::shared_ptr<const columnar::RowCondition> top;
   if (bound.reference.is_plain()) {
     format::AllOf joined = STROM_TRY(derived.join_filter(request.table.path, bound.filters.get()));

@@ -69,11 +69,10 @@ DirectStream rest_stream(const DirectContext& context) {
 }
 
 Result<std::unique_ptr<scan::ScanParts>> parts_for_columns(const DirectContext& context,
-                                                           std::vector<std::string> columns,
-                                                           bool dictionaries) {
+                                                           std::vector<std::string> columns, bool compact) {
   scan::ScanRequest request = context.plan->request;
   request.columns = std::move(columns);
-  request.dictionaries = dictionaries;
+  request.compact = compact;
   return scan::ScanParts::make(context.source, std::move(request), &context.cancelled);
 }
 

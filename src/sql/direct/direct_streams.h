@@ -31,8 +31,7 @@ DirectStream rest_stream(const DirectContext& context);
 
 // Makes the parts of the plan's scan with these columns.
 Result<std::unique_ptr<scan::ScanParts>> parts_for_columns(const DirectContext& context,
-                                                           std::vector<std::string> columns,
-                                                           bool dictionaries);
+                                                           std::vector<std::string> columns, bool compact);
 // Starts the jobs in order, a few at a time, and none after a failure. Returns the first error.
 Status run_planning_jobs(const std::vector<std::function<Status()>>& jobs);
 

@@ -1,6 +1,7 @@
 """The two read paths of `strom sql` on lake tables: DuckDB's Parquet reader, and Strom's. Both must return the model's rows.
 The sandbox has only Strom's reader, and no access to the files."""
 
+import decimal
 import json
 import pathlib
 import random
@@ -90,6 +91,28 @@ def test_every_type_is_the_same_on_both_paths(site):
     assert stored == [tuple(row.values()) for row in rows]
     assert "TIMESTAMP_MS" in types[0]
     assert found == [[(1,), (4,)]] * 3 + [[(0,), (3,)]]
+
+
+def test_decimals_that_are_stored_as_integers_are_the_same_on_both_paths(site):
+    precisions = (3, 4, 5, 9, 10, 18)
+    create_lake_table(site, "narrow", ["id INT", *(f"p{digits} DECIMAL({digits}, 2)" for digits in precisions)],
+                      "--primary-key", "id", "--buckets", "1")
+    generator = random.Random(1)
+
+    def row(id_):
+        units = {digits: generator.choice([-1, 1]) * generator.choice([10**digits - 1, generator.randrange(10**digits)])
+                 for digits in precisions}
+        return {"id": id_} | {f"p{digits}": None if (id_ + digits) % 11 == 0 else f"{decimal.Decimal(value).scaleb(-2):f}"
+                              for digits, value in units.items()}
+
+    model = [row(id_) for id_ in range(10_000)]
+    cli.write(site, "upsert", "narrow", model)
+    sync(site, "narrow")
+    model[::97] = changed = [row(id_) for id_ in range(0, len(model), 97)]
+    cli.write(site, "upsert", "narrow", changed)
+    rows, [(total,)] = on_both_paths(site, "FROM narrow ORDER BY id", "SELECT sum(p18) FROM narrow WHERE p3 < 0")
+    assert rows == [tuple(one.values()) for one in model]
+    assert decimal.Decimal(total) == sum(decimal.Decimal(one["p18"] or 0) for one in model if decimal.Decimal(one["p3"] or 0) < 0)
 
 
 def test_floating_point_extremes_are_values_and_not_the_bounds_of_a_file(site):
