@@ -39,7 +39,7 @@ std::optional<SqlType> common_of_both(const SqlType& a, const SqlType& b) {
   const LogicalType& y = *b.logical;
   SqlType type = a;
   type.shows_source = a.shows_source || b.shows_source;
-  type.may_round = a.may_round || b.may_round;
+  type.may_round = (a.may_round || b.may_round) && std::max(x.scale, y.scale) <= model::kMaxComputedScale;
   if (x == y) return type;
   // The text of a time is also that of an interval.
   if (x.kind != y.kind && std::ranges::all_of(std::array{x.kind, y.kind}, [](Logical kind) {
@@ -208,7 +208,8 @@ std::optional<SqlType> common_logical_type(const SqlType& a, const SqlType& b) {
   const LogicalType& type = *own.logical;
   if (type.kind == Logical::kNumeric && other.is_exact() && other.reg.empty()) {
     SqlType number = own;
-    number.may_round = own.may_round || other.is_free;
+    // A stored value is never rounded.
+    number.may_round = own.may_round || (other.is_free && type.scale <= model::kMaxComputedScale);
     return changed(number, [&](LogicalType& wider) {
       wider.scale = std::max(wider.scale, other.scale);
       wider.padded_scale = other.is_free ? std::nullopt : wider.padded_scale;

@@ -77,7 +77,8 @@ Query joined_operands(Typing& typing, std::vector<Query> operands, std::vector<s
     values.reserve(operands.size());
     for (const Query& operand : operands) values.push_back(operand.result.columns[i].value);
     // A recursive term has read the columns with the types of the first operand.
-    for (size_t k = 1; is_recursive && values.front().type.logical == nullptr && k < values.size(); ++k)
+    const SqlType& first = values.front().type;
+    for (size_t k = 1; is_recursive && first.logical == nullptr && !first.is_text() && k < values.size(); ++k)
       values[k] = typed(typing, std::move(values[k]));
     const SqlType type = typing.unify(values);
     whole.result.columns.push_back({labelled(expr("", type), values.front().label)});
@@ -101,7 +102,9 @@ Query joined_operands(Typing& typing, std::vector<Query> operands, std::vector<s
 }
 
 // Whether a column that these operands compare by a key has no logical type in the next one.
-bool takes_key_away(const std::vector<Query>& operands, const Query& next) {
+bool takes_key_away(const std::vector<Query>& operands, const std::vector<std::string>& operators,
+                    const Query& next) {
+  if (std::ranges::count(operators, "UNION ALL") == std::ssize(operators)) return false;
   const std::vector<Column>& columns = next.result.columns;
   for (size_t i = 0; i < columns.size(); ++i) {
     const auto has_own_key = [i](const Query& one) {
@@ -247,8 +250,8 @@ Query Parser::set_operation(Query first, bool is_recursive) {
     if (take_all("by", "name")) name += " BY NAME";
     Query operand = set_operand(false);
     // The operations so far compare by the types of their own operands.
-    if (is_known && !is_recursive && !operators.empty() && !name.starts_with("INTERSECT") &&
-        takes_key_away(operands, operand))
+    if (is_known && !is_recursive && !name.starts_with("INTERSECT") &&
+        takes_key_away(operands, operators, operand))
       operands = {selected_from(
           joined_operands(typing_, std::move(operands), std::exchange(operators, {}), true, false))};
     operands.push_back(std::move(operand));

@@ -77,6 +77,7 @@ SELECT count(*) FROM (SELECT length(ci) + 1 AS a, coalesce(ci, 'x') FROM plain G
 SELECT count(*) FILTER (WHERE t < interval '1 day'), count(*) FILTER (WHERE interval '100 hours' > t) FROM plain
 SELECT strpos(string_agg(ci, ',' ORDER BY CASE WHEN ci = 'GRACE' THEN 0 ELSE 1 END, ci DESC), 'Zo') FROM by_ci
 SELECT CASE WHEN id < 0 THEN n ELSE n / 3 END FROM by_n ORDER BY id
+SELECT count(*), sum(n) FROM (SELECT n FROM plain UNION ALL SELECT p FROM plain UNION ALL SELECT 1 UNION ALL SELECT 2.5) d
 
 -- These may instead fail or warn.
 SELECT id, cardinality(array_remove(ARRAY[20, 9.5, 1200.75], n)) FROM plain ORDER BY id

@@ -313,6 +313,8 @@ def test_the_collation_of_a_pattern_counts(mirror):
         for condition in ("'ADA L' LIKE concat(g, '%')", "instr('xADA', g) = 2", "g LIKE b", "b LIKE g"):
             query = f"SELECT id FROM t WHERE {condition} ORDER BY id"
             assert fetch(strom, query) == mirror.execute(query), query
+        walk = "WITH RECURSIVE r(id, g) AS (SELECT 0, 'root' UNION ALL SELECT t.id, t.g FROM r JOIN t ON t.id = r.id + 1)"
+        assert fetch(strom, walk + " SELECT id FROM r WHERE g = 'ADA' ORDER BY id") == [(1,), (2,)]
         latest = "SELECT a.id, b.id FROM t a ASOF JOIN (SELECT g, id FROM t WHERE id = 1) b USING (g, id) ORDER BY 1"
         assert fetch(strom, latest) == [(1, 1), (2, 1)]
         assert (fetch(strom, "SELECT string_agg(tags, '') FROM t"), strom.warnings) == ([("aaa",)], [])
@@ -390,8 +392,9 @@ def test_one_long_fraction_leaves_the_other_rows_usable(mirror):
     mirror.start("--types", "source")
     with port(mirror) as strom:
         assert fetch(strom, "SELECT sum(amount) FROM orders WHERE level IS NOT NULL") == [(decimal.Decimal("129.5"),)]
-        with pytest.raises(psycopg.Error, match="28 after it"):
-            fetch(strom, "SELECT sum(amount) FROM orders")
+        for summed in ("amount", "coalesce(amount, 1.0 / 3)"):
+            with pytest.raises(psycopg.Error, match="28 after it"):
+                fetch(strom, f"SELECT sum({summed}) FROM orders")
 
 
 def test_a_number_or_time_that_a_rule_makes_text_keeps_its_order(mirror):
