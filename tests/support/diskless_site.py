@@ -113,6 +113,9 @@ class Deployment(contextlib.ExitStack):
 
     def kafka(self):
         settings = {"reconnect.backoff.max.ms": 200, "retry.backoff.max.ms": 200, "log_level": 0}
+        for tablet in self.tablets:
+            if tablet in self.running():
+                Clients(tablet.kafka_address, settings=settings).await_brokers()
         return Clients(",".join(tablet.kafka_address for tablet in self.tablets), self, settings)
 
     def buckets(self, table):

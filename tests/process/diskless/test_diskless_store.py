@@ -32,7 +32,7 @@ def test_no_row_passes_between_servers(make_diskless):
     [first] = cluster.leaders("t")
     cluster.tablets[first].stop()
     assert clients.values("t") == values
-    cluster.start()
+    clients = cluster.start().kafka()
     clients.create("replicated")
     assert sum(relay.bytes for relay in relays) < 400_000
     clients.produce("replicated", values)

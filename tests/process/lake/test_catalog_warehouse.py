@@ -110,7 +110,8 @@ def test_the_version_hint_is_not_trusted(server):
 
 def test_a_rolled_back_corrupt_or_emptied_table_is_an_error_until_it_is_repaired(server, tmp_path):
     table = Table(server, "damaged").add(1)
-    shutil.copytree(table.metadata, tmp_path / "earlier")
+    # The worker may still be committing its maintenance.
+    shutil.copytree(table.metadata, tmp_path / "earlier", ignore=shutil.ignore_patterns("*.tmp"))
     file = pathlib.Path(table.add(2).catalog.get(table.route)["metadata-location"])
     metadata = json.loads(file.read_text())
     metadata["current-snapshot-id"] = metadata["refs"]["main"]["snapshot-id"] = metadata["snapshots"][0]["snapshot-id"]

@@ -69,12 +69,12 @@ class Clients:
         result(self.admin.create_topics([NewTopic(topic, partitions, replicas, config=config or {})]))
         self.await_partitions(topic, partitions)
 
-    def await_brokers(self, count):
-        """A server closes connections until it has the cluster's metadata."""
+    def await_brokers(self, count=None):
+        """A server closes connections until it has the cluster's metadata. Without a count, any response suffices."""
 
         def are_known():
             with contextlib.suppress(ck.KafkaException):
-                return len(self.admin.list_topics(timeout=LIMIT_S).brokers) == count
+                return count in (len(self.admin.list_topics(timeout=LIMIT_S).brokers), None)
 
         poll(are_known, "a broker is missing", LIMIT_S, 0.05)
 
