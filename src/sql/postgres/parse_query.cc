@@ -101,6 +101,15 @@ Query joined_operands(Typing& typing, std::vector<Query> operands, std::vector<s
   return whole;
 }
 
+// Whether the name stands where a table could, within the bracket at `open`.
+bool may_read_table(const std::vector<Token>& tokens, size_t open, const std::string& name) {
+  for (size_t i = open + 1; i < tokens[open].closing; ++i) {
+    if (tokens[i].is_name() && tokens[i].text == name && tokens[i - 1].is_any_of("from join table only , ("))
+      return true;
+  }
+  return false;
+}
+
 // Whether a column that these operands compare by a key has no logical type in the next one.
 bool takes_key_away(const std::vector<Query>& operands, const std::vector<std::string>& operators,
                     const Query& next) {
@@ -167,6 +176,7 @@ std::string Parser::common_table(bool is_recursive) {
   const char* storage = take_all("not", "materialized") ? "NOT MATERIALIZED "
                         : take("materialized")          ? "MATERIALIZED "
                                                         : "";
+  is_recursive = is_recursive && peek().is("(") && may_read_table(tokens_, at_, name);
   if (is_recursive) {
     // Until its first operand has been read, the columns are only the given names.
     Relation self{name, {}, false};
@@ -191,8 +201,7 @@ std::string Parser::common_table(bool is_recursive) {
 std::string Parser::with_clause() {
   if (!take("with")) return "";
   const bool is_recursive = take("recursive");
-  std::string sql = is_recursive ? "WITH RECURSIVE " : "WITH ";
-  sql += common_table(is_recursive);
+  std::string sql = (is_recursive ? "WITH RECURSIVE " : "WITH ") + common_table(is_recursive);
   while (take(",")) sql += ", " + common_table(is_recursive);
   return sql + " ";
 }

@@ -286,3 +286,10 @@ def test_what_has_no_translation_is_refused(both):
         "SELECT " + "sqrt(" * 100 + "d" + ")" * 100 + " FROM v": "54001",
     }
     assert {sql[:80]: failure(strom, sql)[0] for sql in refused} == {sql[:80]: state for sql, state in refused.items()}
+
+
+@pytest.mark.parametrize("ending", ["", "t", "t(", "t AS", "t AS (", "t AS (SELECT 1),", "t AS (SELECT * FROM"])
+def test_an_unfinished_recursive_query_is_a_syntax_error(both, ending):
+    for connection in both:
+        with pytest.raises(psycopg.errors.SyntaxError):
+            connection.execute(f"WITH RECURSIVE {ending}")
