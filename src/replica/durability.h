@@ -45,6 +45,8 @@ class Durability {
   // Follows each order to lead. `new_term` is false if the replica already led in that epoch.
   virtual void lead(bool /*new_term*/) {}
   virtual void stop_leading() {}
+  // Whether no write may be acknowledged for now, even if the high watermark has passed it.
+  virtual bool holds_commits() const { return false; }
   // Returns the minimum of the server, or that of the topic if it is higher.
   virtual size_t min_in_sync() const { return 1; }
   virtual void update_min_in_sync() {}

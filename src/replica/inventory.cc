@@ -62,14 +62,24 @@ bool Inventory::compare_isr_changes(int64_t committed) {
   return is_rolled_back_;
 }
 
-void Inventory::count_isr_change(size_t in_sync, size_t replicas) {
-  if (in_sync >= replicas) return;
-  {
-    const std::lock_guard lock(mutex_);
-    ++pages_[kCountPage].content.isr_changes;
-    pages_[kCountPage].version = ++version_;
-  }
+int64_t Inventory::count_isr_change() {
+  std::unique_lock lock(mutex_);
+  const int64_t count = ++pages_[kCountPage].content.isr_changes;
+  pages_[kCountPage].version = ++version_;
+  lock.unlock();
   persist_soon_();
+  return count;
+}
+
+bool Inventory::has_saved(const std::string& directory, int64_t isr_changes) const {
+  const std::lock_guard lock(mutex_);
+  const auto saved = saved_isr_changes_.find(directory);
+  return saved == saved_isr_changes_.end() || saved->second >= isr_changes;
+}
+
+void Inventory::note_saved(const std::string& directory, int64_t isr_changes) {
+  const std::lock_guard lock(mutex_);
+  saved_isr_changes_[directory] = isr_changes;
 }
 
 void Inventory::compare_stamp(const TableBucket& bucket, model::Incarnation stamp) {

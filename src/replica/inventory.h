@@ -40,9 +40,11 @@ class Inventory {
   // --- by the bucket's shard
   // The log has passed its check. True if the change must be persisted before the replica takes a role.
   bool confirm(const model::TableBucket& bucket, model::Offset end);
-  // Counts an ISR that lacks some of the replicas. Metadata from before it could elect a replica that misses
-  // the rows from now on.
-  void count_isr_change(size_t in_sync, size_t replicas);
+  // Counts an ISR that may lack a member of an earlier one, and returns the new count. Metadata from before
+  // it could elect a replica that misses the rows from now on.
+  int64_t count_isr_change();
+  // Whether the data directory has this count. One that no store has named needs none.
+  bool has_saved(const std::string& directory, int64_t isr_changes) const;
   // Nothing is expected of the log any more, except that it exists.
   void reset(const model::TableBucket& bucket);
   // Takes offsets, sizes, `sealed` and `served_in` from `now`. Never lowers `committed` or `durable`.
@@ -50,6 +52,7 @@ class Inventory {
   void erase(const model::TableBucket& bucket);
 
   // --- by the store
+  void note_saved(const std::string& directory, int64_t isr_changes);
   // Counts changes.
   uint64_t version() const;
   struct Changes {
@@ -71,6 +74,7 @@ class Inventory {
   const std::function<void()> persist_soon_;
   mutable std::mutex mutex_;
   std::array<Page, kPages + 1> pages_;
+  std::map<std::string, int64_t> saved_isr_changes_;  // by data directory
   bool is_rolled_back_ = false;
   std::set<model::TableBucket> unsealed_;  // in the store only: not opened yet, so still exact
   model::Incarnation stamp_ = model::kNoIncarnation;

@@ -97,8 +97,10 @@ TEST(Inventory, MetadataThatLostAnIsrChangeMakesTheRowsOfThatTimeDoubtful) {
   };
   Inventory old;
   stored(running, old);
-  running.count_isr_change(3, 3);
-  running.count_isr_change(2, 3);
+  running.note_saved("disk", 0);
+  EXPECT_FALSE(running.has_saved("disk", running.count_isr_change()));
+  running.note_saved("disk", 1);
+  EXPECT_TRUE(running.has_saved("disk", 1));
   EXPECT_EQ(urgent, 1);
   Inventory current;
   stored(running, current);

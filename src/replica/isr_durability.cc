@@ -17,6 +17,8 @@ constexpr async::Duration kIsrAnswerTime = std::chrono::seconds(10);
 constexpr async::Duration kSilentFollowerPoll = std::chrono::seconds(1);
 constexpr async::RetryPolicy kPauses{.first = std::chrono::milliseconds(100),
                                      .longest = std::chrono::seconds(2)};
+constexpr async::RetryPolicy kCountPolls{.first = std::chrono::milliseconds(2),
+                                         .longest = std::chrono::milliseconds(200)};
 
 // The coordinator takes another for the leader, or knows the bucket otherwise. It will say so.
 bool means_new_order(ErrorCode code) {
@@ -36,12 +38,44 @@ Task<Result<model::Offset>> IsrDurability::find_loss(const model::LeaderAndIsr& 
 
 void IsrDurability::lead(bool new_term) {
   awaits_order_ = false;
+  count_isr(new_term);
   if (!new_term) return followers_->keep_only(replica_.replicas());
   followers_.emplace(Followers::Term{.leader = {config_.server, config_.incarnation},
                                      .epoch = state_.leader_epoch,
                                      .start = replica_.leader_start(),
                                      .began = now()},
                      config_.in_sync);
+}
+
+void IsrDurability::stop_leading() {
+  followers_.reset();
+  last_state_ = state_;
+}
+
+// Older metadata could elect a replica that this ISR lacks. After a crash, only the saved count shows that
+// the rows which are committed from now on must not be deleted to match it.
+void IsrDurability::count_isr(bool new_term) {
+  const model::LeaderAndIsr before = std::exchange(last_state_, state_);
+  const auto has_left = [this](model::ServerId server) { return !contains(state_.isr, server); };
+  const bool may_have_shrunk =
+      state_.bucket_epoch > before.bucket_epoch.next() || std::ranges::any_of(before.isr, has_left);
+  const bool begins_incomplete = new_term && state_.isr.size() < replica_.replicas().size();
+  if (config_.inventory == nullptr || !(may_have_shrunk || begins_incomplete)) return;
+  const int64_t count = config_.inventory->count_isr_change();
+  if (config_.inventory->has_saved(replica_.log().directory().path(), count) && !holds_commits()) return;
+  if (std::exchange(awaited_count_, count) == 0) scope_.spawn(await_count());
+}
+
+Task<void> IsrDurability::await_count() {
+  async::Backoff backoff(kCountPolls);
+  do {
+    co_await async::sleep_for(replica_.loop(), backoff.next(config_.states->runtime.random()),
+                              &scope_.stop_source());
+    if (scope_.stopping()) co_return;
+  } while (!config_.inventory->has_saved(replica_.log().directory().path(), awaited_count_));
+  awaited_count_ = 0;
+  if (replica_.is_leader()) replica_.advance_high_watermark();
+  replica_.wake();
 }
 
 Status IsrDurability::admit(Acks acks) const {
@@ -65,6 +99,7 @@ void IsrDurability::note_append() {
 }
 
 std::optional<model::Offset> IsrDurability::durable_end() const {
+  if (holds_commits()) return std::nullopt;
   return followers_->common_end(state_, replica_.log().end_offset());
 }
 
@@ -186,9 +221,8 @@ void IsrDurability::take_in_sync(const model::LeaderAndIsr& state) {
   log_info("replica", "ISR updated bucket={} table={} before=[{}] now=[{}] eligible=[{}]", replica_.bucket(),
            replica_.path(), fmt::join(state_.isr, ","), fmt::join(state.isr, ","),
            fmt::join(state.eligible, ","));
-  if (config_.inventory != nullptr)
-    config_.inventory->count_isr_change(state.isr.size(), replica_.replicas().size());
   replica_.adopt_isr(state);
+  count_isr(false);
   replica_.advance_high_watermark();
 }
 

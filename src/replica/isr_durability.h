@@ -22,7 +22,8 @@ class IsrDurability final : public Durability {
   std::optional<model::Offset> durable_end() const override;
   async::Task<Error> refusal(Error error) const override;
   void lead(bool new_term) override;
-  void stop_leading() override { followers_.reset(); }
+  void stop_leading() override;
+  bool holds_commits() const override { return awaited_count_ > 0; }
   size_t min_in_sync() const override;
   void update_min_in_sync() override { followers_->set_min_in_sync(min_in_sync()); }
   void review_in_sync() override;
@@ -35,6 +36,8 @@ class IsrDurability final : public Durability {
   async::Task<void> change_in_sync();
   std::optional<model::IsrChange> next_isr_change();
   void take_in_sync(const model::LeaderAndIsr& state);
+  void count_isr(bool new_term);
+  async::Task<void> await_count();
 
   Replica& replica_;
   const model::LeaderAndIsr& state_;
@@ -43,6 +46,9 @@ class IsrDurability final : public Durability {
   std::optional<Followers> followers_;  // while it leads
   model::LeaderEpoch isr_epoch_{-1};    // of the change_in_sync() that runs
   bool awaits_order_ = false;           // the coordinator refuses what this leader asks
+  // The last one that count_isr() or stop_leading() has seen.
+  model::LeaderAndIsr last_state_{.isr = {}, .bucket_epoch = model::BucketEpoch(-1)};
+  int64_t awaited_count_ = 0;  // of ISR changes, until the log's data directory has it
 };
 
 }  // namespace strom::replica

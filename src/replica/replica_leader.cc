@@ -110,7 +110,7 @@ Task<Result<CopyAnswer>> Replica::copy(CopyRequest request) {
 }
 
 Task<Status> Replica::wait_until_committed(Offset end, async::Instant deadline) {
-  while (high_watermark_ < end) {
+  while (high_watermark_ < end || durability_->holds_commits()) {
     STROM_CO_TRY(check_leads());
     if (co_await moved_.wait(async::Deadline{deadline}) == async::WaitResult::kTimeout) {
       WalLoad* const wal = durability_->wal_load();

@@ -19,6 +19,11 @@ model::Offset remaining_doubt(const Replica& replica, const Inventory& inventory
   return has_leaders_log && replica.high_watermark() >= end ? model::Offset(0) : end;
 }
 
+// A leader counts its own ISR changes, because its commits wait for that.
+bool follows_incomplete_isr(const Leadership& order, model::ServerId server) {
+  return order.state.leader != server && order.state.isr.size() < order.replicas.size();
+}
+
 }  // namespace
 
 log::LogSpec ReplicaSet::log_spec(const TableBucket& bucket) {
@@ -80,7 +85,7 @@ Task<void> ReplicaSet::close_for_repair(const Leadership& order) {
 Task<Status> ReplicaSet::prepare_role(Replica& replica, const Leadership& order) {
   const model::LeaderAndIsr& next = order.state;
   if (next.leader_epoch < replica.leader_epoch()) co_return Status();  // the replica rejects it
-  config_.inventory->count_isr_change(next.isr.size(), order.replicas.size());
+  if (follows_incomplete_isr(order, server_)) config_.inventory->count_isr_change();
   // After an unclean election, a follower may truncate rows that it recorded as committed.
   const bool counted = contains(next.isr, server_) || contains(next.eligible, server_);
   // A replica that was just opened knows no loss epoch, but its record shows whether it has served since.

@@ -16,6 +16,8 @@ constexpr async::Duration kInventoryStartupTimeout = std::chrono::seconds(60);
 constexpr size_t kInventoryCommitBytes = 256 << 10;
 // Limits background writes to 50 kB/s per server.
 constexpr async::Duration kInventoryTimePerByte = std::chrono::microseconds(20);
+// Leaders commit no rows until a count of ISR changes is saved.
+constexpr async::Duration kIsrCountRetryPause = std::chrono::milliseconds(250);
 
 std::string isr_changes_file(const log::LogDirectory& directory) {
   return async::join_path(directory.path(), ".strom_isr_changes");
@@ -83,6 +85,7 @@ Task<Status> InventoryStore::open(log::DataDirectories& directories) {
     const auto saved = co_await async::run_on(runtime_.pool(), scope_.loop(),
                                               [&] { return read_isr_changes(runtime_.disk(), *directory); });
     saved_.push_back({directory.get(), saved.ok() ? *saved : 0});
+    inventory_->note_saved(directory->path(), saved_.back().count);
     // A file that cannot be read may have a higher count.
     if (inventory_->compare_isr_changes(saved.ok() ? *saved : committed_isr_changes_ + 1)) {
       log_warn("server", "assuming old metadata, so truncated rows are set aside path={} reason={}",
@@ -154,25 +157,38 @@ Task<void> InventoryStore::write() {
   }
   if (!done.ok() && last_write_.ok())
     log_warn("server", "failed to write the log inventory, retrying reason={}", done.error().message);
+  if (!done.ok() && isr_changes > committed_isr_changes_ && !scope_.stopping()) scope_.spawn(write_again());
   last_write_ = std::move(done);
   writing_ = false;
   written_.notify_all();
   if (must_rewrite_ || is_urgent_) start_writing();
 }
 
-// The disks get a count only after its commit, so a higher one proves that the metadata was rolled back. A
-// failed write is repeated after the next commit.
+Task<void> InventoryStore::write_again() {
+  if (std::exchange(will_write_again_, true)) co_return;
+  co_await async::sleep_for(scope_.loop(), kIsrCountRetryPause, &scope_.stop_source());
+  will_write_again_ = false;
+  is_urgent_ = true;
+  start_writing();
+}
+
+// The disks get a count only after its commit, so a higher one proves that the metadata was rolled back.
 Task<void> InventoryStore::save_isr_changes(SavedCount& saved) {
-  while (saved.count < committed_isr_changes_ && !saved.directory->offline()) {
+  while (saved.count < committed_isr_changes_ && !saved.directory->offline() && !scope_.stopping()) {
     const int64_t count = committed_isr_changes_;
     const Status written = co_await async::run_on(runtime_.pool(), scope_.loop(), [&] {
       return runtime_.disk().replace_file(isr_changes_file(*saved.directory),
                                           as_bytes(std::to_string(count)));
     });
     if (!std::exchange(saved.has_failed, !written.ok()) && !written.ok())
-      log_warn("server", "failed to record an ISR change, retrying reason={}", written.error().message);
-    if (!written.ok()) break;
-    saved.count = count;
+      log_warn("server", "failed to record an ISR change, so commits wait reason={}",
+               written.error().message);
+    if (written.ok()) {
+      saved.count = count;
+      inventory_->note_saved(saved.directory->path(), count);
+    } else {
+      co_await async::sleep_for(scope_.loop(), kIsrCountRetryPause, &scope_.stop_source());
+    }
   }
   saved.is_saving = false;
 }

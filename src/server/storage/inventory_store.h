@@ -45,6 +45,7 @@ class InventoryStore {
   async::Task<Status> forget_dropped(const log::DataDirectories& directories);
   void start_writing();
   async::Task<void> write();
+  async::Task<void> write_again();
   async::Task<void> save_isr_changes(SavedCount& saved);
   async::Task<Status> commit(std::map<size_t, replica::InventoryPage> pages);
 
@@ -56,6 +57,7 @@ class InventoryStore {
   std::vector<SavedCount> saved_;
   bool is_urgent_ = false;  // The next write does not wait for a checkpoint.
   uint64_t persisted_ = 0;  // version of the inventory
+  bool will_write_again_ = false;
   bool must_rewrite_ = false;
   bool writing_ = false;
   Status last_write_;

@@ -8,6 +8,7 @@ import shutil
 import pytest
 
 import lake
+from chaos_faults import paused
 from cli import run, strom, write
 from harness import poll
 from lost_logs import KEYED, data_of, flip_bit, kept_rows, log_of, refusal, run_remedy
@@ -347,3 +348,52 @@ def test_a_follower_keeps_the_rows_that_an_unnoticed_old_copy_of_the_metadata_gi
             cluster.tablets[stale].stop()
             for table in kinds:
                 assert keys(cluster, table) == [*range(10), *range(500, 530)]
+
+
+@pytest.mark.parametrize("change", ["election", "stop", "removal", pytest.param("lag", marks=pytest.mark.full)])
+def test_a_smaller_isr_commits_no_row_before_the_disk_could_prove_a_rollback(tmp_path, change):
+    """A crash may come at any moment, so this holds up the file that has the proof."""
+    with deployed(tmp_path) as cluster:
+        cluster.configure(storage(tmp_path, backup=False) | ({"log.replica.max-lag-time": "2s"} if change == "lag" else {}))
+        cluster.start(0, 1)
+        create(cluster, "--set", "table.replication.factor=2")
+        write(cluster, "append", "t", rows(0, 10))
+
+        def bucket():
+            return status(cluster.port, "Bucket")["buckets"][0]
+
+        obstacles = [tablet.directory / "data/.strom_isr_changes.tmp" for tablet in cluster.tablets.values()]
+        for obstacle in obstacles:
+            obstacle.mkdir()
+        leader = bucket()["leader"]
+        leaving = cluster.tablets[leader if change == "election" else 1 - leader]
+        with paused(leaving.process) if change == "lag" else contextlib.nullcontext():
+            if change == "removal":
+                strom(cluster, "table", "alter", "t", "--set", "table.replication.factor=1")
+            elif change == "lag":
+                run(cluster, "append", "t", "--format", "json", "--timeout", "1s", stdin=json.dumps(rows(10, 11)[0]))
+            else:
+                leaving.stop()
+            poll(lambda: len(bucket()["isr"]) == 1, "the ISR does not shrink", 60)
+            refused = run(cluster, "append", "t", "--format", "json", "--timeout", "2s", stdin=json.dumps(rows(11, 12)[0]))
+            assert refused.returncode != 0 and "timed out" in refused.stderr, refused.stderr
+            assert "so commits wait" in cluster.tablets[bucket()["leader"]].text()
+            for obstacle in obstacles:
+                obstacle.rmdir()
+            write(cluster, "append", "t", rows(12, 20))
+            assert set(keys(cluster, "t")) - {10, 11} == {*range(10), *range(12, 20)}
+
+
+def test_a_restarted_sole_leader_acknowledges_no_put_before_the_disk_could_prove_a_rollback(make_server):
+    """Its ISR may have had another member just before the crash."""
+    server = make_server().start()
+    create(server, *KEYED)
+    write(server, "upsert", "t", rows(0, 10))
+    server.kill()
+    (obstacle := data_of(server) / ".strom_isr_changes.tmp").mkdir()
+    server.start()
+    refused = run(server, "upsert", "t", "--format", "json", "--timeout", "2s", stdin=json.dumps(rows(10, 11)[0]))
+    assert refused.returncode != 0 and "so commits wait" in server.text()
+    obstacle.rmdir()
+    write(server, "upsert", "t", rows(10, 20))
+    assert keys(server, "t") == list(range(20))
