@@ -24,6 +24,7 @@ Result<LakeRemoveRequest> removal_request(const LakeRemoval& removal, LakeRemove
   request.set_action(action);
   request.set_schema_id(removal.table.schema_id.value);
   if (removal.partition) request.set_partition(*removal.partition);
+  if (removal.drops_partitions) request.set_drops_partitions(true);
   if (!removal.where) return request;
   const auto* conjunction = std::get_if<format::AllOf>(&removal.where->node);
   if (conjunction != nullptr && conjunction->parts.empty()) return request;

@@ -41,8 +41,9 @@ class LogTruncation {
     for (const PartitionOffsets& buckets : logs) {
       for (const BucketOffsets& log : buckets) rows += log.end - log.start;
     }
+    const LakeRemoval removal{.table = table_, .drops_partitions = table_.is_partitioned()};
     if (table_.options.lake_enabled)
-      rows = STROM_CO_TRY(co_await remove_from_lake(connection_, LakeRemoval{table_}, deadline_)).rows;
+      rows = STROM_CO_TRY(co_await remove_from_lake(connection_, removal, deadline_)).rows;
     if (table_.is_partitioned()) {
       STROM_CO_TRY(co_await replace_partitions(logs));
     } else {

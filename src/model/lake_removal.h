@@ -18,6 +18,7 @@ struct RemovalOrder {
   std::optional<std::string> predicate =
       std::nullopt;  // an encoded PbPredicate; without one, every row matches
   std::optional<std::string> partition = std::nullopt;  // its name
+  bool drops_partitions = false;                        // Only the coordinator knows this.
 };
 using RemovalOrderPtr = std::shared_ptr<const RemovalOrder>;
 

@@ -91,6 +91,12 @@ Status parse_own_lake_members(const JsonObject& own, LakeTableNode& node) {
   node.is_shared = own.find("shared") != nullptr;
   if (const Json* removal = own.find("removal"))
     node.removal = STROM_TRY(parse_prepared_removal(JsonObject(*removal, kLakeNodeError, kLakeNodeName)));
+  // Release 0.4 keeps only the latest removal, of whatever kind.
+  if (const auto& removal = node.removal) {
+    node.deleted = {STROM_TRY(own.optional_int64("deleted_rows")).value_or(removal->rows),
+                    Timestamp(STROM_TRY(own.optional_int64("deleted_time")).value_or(removal->time.value)),
+                    own.find("deleted_rows") == nullptr || own.find("deleted_earlier") != nullptr};
+  }
   if (own.find("prepared") == nullptr) return {};
   for (const Json& one : *STROM_TRY(lake_node_array(own, "prepared"))) {
     const JsonObject entry(one, kLakeNodeError, kLakeNodeName);
@@ -100,6 +106,7 @@ Status parse_own_lake_members(const JsonObject& own, LakeTableNode& node) {
     file.removal_id = STROM_TRY(entry.optional_int64("removal")).value_or(0);
     file.removed_rows = STROM_TRY(entry.optional_int64("removed_rows")).value_or(0);
     file.completes_removal = entry.find("registered") != nullptr;
+    file.drops_partitions = entry.find("drops") != nullptr;
     node.prepared.push_back(std::move(file));
   }
   return {};
@@ -121,6 +128,9 @@ Json own_lake_members(const LakeTableNode& node) {
                       {"number", removal->number},
                       {"time", removal->time.value}};
     if (removal->is_registered) own["removal"]["registered"] = true;
+    own["deleted_rows"] = node.deleted.rows;
+    own["deleted_time"] = node.deleted.time.value;
+    if (node.deleted.is_only_latest) own["deleted_earlier"] = true;
   }
   for (const PreparedOffsets& file : node.prepared) {
     Json entry{{"name", file.name}};
@@ -130,6 +140,7 @@ Json own_lake_members(const LakeTableNode& node) {
       entry["removal"] = file.removal_id;
       entry["removed_rows"] = file.removed_rows;
       if (file.completes_removal) entry["registered"] = true;
+      if (file.drops_partitions) entry["drops"] = true;
     }
     own["prepared"].push_back(std::move(entry));
   }
@@ -154,6 +165,8 @@ std::optional<int64_t> LakeTableNode::removed_rows(int64_t removal_id) const {
 void LakeTableNode::complete_removal(std::string_view name) {
   const auto file = std::ranges::find(prepared, name, &PreparedOffsets::name);
   if (!removal || file == prepared.end() || file->removed_rows == 0) return;
+  if (!removed_rows(file->removal_id) && !file->drops_partitions && deleted.time != removal->time)
+    deleted = {deleted.rows + file->removed_rows, removal->time, deleted.is_only_latest};
   file->completes_removal = true;
   removal =
       PreparedRemoval{file->removal_id, file->removed_rows, offsets_file_number(name), removal->time, true};

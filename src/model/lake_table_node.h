@@ -30,6 +30,7 @@ struct PreparedOffsets {
   int64_t removal_id = 0;
   int64_t removed_rows = 0;
   bool completes_removal = false;  // The snapshot has been registered.
+  bool drops_partitions = false;   // Their logs then lose the removed rows too.
   friend bool operator==(const PreparedOffsets&, const PreparedOffsets&) = default;
 };
 
@@ -41,6 +42,14 @@ struct PreparedRemoval {
   Timestamp time = kNoTimestamp;
   bool is_registered = false;
   friend bool operator==(const PreparedRemoval&, const PreparedRemoval&) = default;
+};
+
+// The sum of the completed removals, except those of dropped partitions. The logs may still have such rows.
+struct DeletedRows {
+  int64_t rows = 0;
+  Timestamp time = kNoTimestamp;  // of the latest
+  bool is_only_latest = false;    // Release 0.4 has written the node. This is not stored.
+  friend bool operator==(const DeletedRows&, const DeletedRows&) = default;
 };
 
 struct LakeTableNode {
@@ -65,6 +74,7 @@ struct LakeTableNode {
   bool is_shared = false;
   // The latest removal of at least one row. Older log records and lake snapshots may still have such rows.
   std::optional<PreparedRemoval> removal = std::nullopt;
+  DeletedRows deleted = {};
   // The last verification has found the lake table of another table or cluster under this name.
   bool is_foreign = false;
 

@@ -73,6 +73,34 @@ TEST(LakeTableNode, ARemovalHasTheCountOfItsRegisteredRound) {
   EXPECT_EQ(LakeTableNode::parse_json(node.to_json()).value(), node);
 }
 
+TEST(LakeTableNode, SumsEachCompletedRemovalThatLeavesTheLogsOnce) {
+  std::mt19937 random(1);
+  LakeTableNode node;
+  DeletedRows expected;
+  for (int64_t id = 1; id <= 100; ++id) {
+    const bool drops_partitions = random() % 3 == 0;
+    const auto rows = static_cast<int64_t>(1 + (random() % 9));
+    const std::string name =
+        offsets_file_stem(1, node.prepared_count + 1, "00000000-0000-4000-8000-000000000000") + ".offsets";
+    node.add_prepared(
+        {.name = name, .removal_id = id, .removed_rows = rows, .drops_partitions = drops_partitions});
+    node.removal = PreparedRemoval{id, rows, node.prepared_count, Timestamp(id)};
+    node = LakeTableNode::parse_json(node.to_json()).value();
+    const auto completions = random() % 3;
+    for (size_t i = 0; i < completions; ++i) node.complete_removal(name);
+    if (completions > 0 && !drops_partitions) expected = {expected.rows + rows, Timestamp(id)};
+    ASSERT_EQ(node.deleted, expected);
+  }
+}
+
+TEST(LakeTableNode, TheRemovalOfAnEarlierReleaseCountsAsOneThatLeavesTheLogs) {
+  LakeTableNode node{.removal = PreparedRemoval{7, 2, 1, Timestamp(5), true}};
+  std::string text = node.to_json();
+  for (size_t at = 0; (at = text.find("deleted_")) != std::string::npos;) text[at] = '_';
+  text = LakeTableNode::parse_json(text).value().to_json();
+  EXPECT_EQ(LakeTableNode::parse_json(text).value().deleted, (DeletedRows{2, Timestamp(5), true}));
+}
+
 TEST(LakeTableNode, ACommitReplacesTheInlineOffsetsOfVersion1) {
   const LakeTableNode node =
       LakeTableNode::parse_json(R"({"version":1,"snapshot_id":3,"table_id":7,"buckets":[)"

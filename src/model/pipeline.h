@@ -60,6 +60,7 @@ inline constexpr std::string_view kKafkaPrefix = "kafka.";  // followed by the k
 // Only for mirrors.
 inline constexpr std::string_view kGroups = "groups";                   // a regular expression, as for topics
 inline constexpr std::string_view kWithoutHistory = "without-history";  // false, true
+inline constexpr std::string_view kWithDeletedRows = "with-deleted-rows";  // false, true
 }  // namespace pipeline_setting
 
 inline constexpr std::string_view kMirrorMode = "mirror";

@@ -194,6 +194,12 @@ void add_pipeline_flags(CLI::App& command, PipelineFlags& flags, LoginArguments&
           "--without-history", [&flags] { flags.settings.set(setting::kWithoutHistory, "true"); },
           "Mirror tables although only the source's lake has their oldest rows, which are not copied.")
       ->group(kMirrorGroup);
+  command
+      .add_flag_callback(
+          "--with-deleted-rows", [&flags] { flags.settings.set(setting::kWithDeletedRows, "true"); },
+          "Mirror and promote log tables although their targets get rows that were deleted from the source's "
+          "lake.")
+      ->group(kMirrorGroup);
 }
 
 Result<model::Pipeline> apply_pipeline_flags(const PipelineFlags& flags, model::Pipeline pipeline) {

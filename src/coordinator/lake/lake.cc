@@ -39,6 +39,10 @@ TieringSchedule::Config tiering_config_of(const Settings& settings) {
           .strom_timeout = settings.options.get(option::kLakeWorkerTimeout)};
 }
 
+bool drops_partitions(const RemovalQueue::Removal* removal) {
+  return removal != nullptr && removal->order->drops_partitions;
+}
+
 }  // namespace
 
 Lake::Lake(async::Runtime& runtime, async::EventLoop& loop, Surroundings around)
@@ -288,14 +292,14 @@ Task<Result<std::string>> Lake::prepare(TableId table, model::LakeOffsets offset
     const LakeDoubt* doubt = verifier_.doubt(table);
     if (!verified.ok() && doubt != nullptr && doubt->has_diverged) co_return verified.error();
   }
-  if (how.removed) STROM_CO_TRY(co_await confirm_removal({table, how.removed->removal}));
+  if (!how.removed) co_return co_await registry_.prepare(table, std::move(offsets), how);
+  const RemovalKey key{table, how.removed->removal};
+  STROM_CO_TRY(co_await confirm_removal(key));
+  how.drops_partitions = drops_partitions(removals_.find(key));
   std::string path = STROM_CO_TRY(co_await registry_.prepare(table, std::move(offsets), how));
-  if (how.removed) {
-    const RemovalQueue::Removal* removal = removals_.find({table, how.removed->removal});
-    if (removal == nullptr || removal->is_empty)
-      co_return make_error(ErrorCode::kFencedTieringEpoch, "the removal has ended meanwhile");
-  }
-  co_return path;
+  const RemovalQueue::Removal* removal = removals_.find(key);
+  if (removal != nullptr && !removal->is_empty) co_return path;
+  co_return make_error(ErrorCode::kFencedTieringEpoch, "the removal has ended meanwhile");
 }
 
 Task<Status> Lake::verify(TablePath path, TableId table) {

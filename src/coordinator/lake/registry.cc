@@ -198,7 +198,8 @@ Task<Result<std::string>> LakeRegistry::note_prepared(TableId table, bool lake_o
                                               make_uuid(high, runtime_.random()));
   const int64_t losses = how.losses.value_or(lake_losses(found));
   const model::RemovedRows removed = how.removed.value_or(model::RemovedRows());
-  after.add_prepared({stem + ".offsets", losses, how.is_repair, removed.removal, removed.rows});
+  after.add_prepared(
+      {stem + ".offsets", losses, how.is_repair, removed.removal, removed.rows, false, how.drops_partitions});
   STROM_CHECK(after.find_prepared(stem + ".offsets") != nullptr, "the lake node does not name {}", stem);
   if (lake_only || (before.lake_only_since == 0 && model::has_lake_only_rows(before, found.is_partitioned())))
     after.lake_only_since = after.prepared_count;

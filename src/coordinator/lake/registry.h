@@ -17,6 +17,7 @@ struct LakePreparation {
   bool is_repair = false;                        // the registered offsets do not matter
   bool has_lake_only_rows = false;
   std::optional<model::RemovedRows> removed = std::nullopt;
+  bool drops_partitions = false;  // as in model::RemovalOrder
 };
 
 class LakeRegistry {

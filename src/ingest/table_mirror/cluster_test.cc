@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "ingest/table_mirror/column_steps.h"
+#include "ingest/table_mirror/deleted_rows.h"
 #include "ingest/table_mirror/history.h"
 #include "ingest/table_mirror/slots.h"
 #include "ingest/table_mirror/source_cluster.h"
@@ -26,6 +27,7 @@ TEST(TableMirrorState, SurvivesItsTextAlsoWhenItIsCompressed) {
     table.properties = {{"table.log.ttl", UINT32_MAX}};
     table.broken = "a \"cause\"";
     table.gaps = {{"p/0", 1, 2}};
+    if (partitions > 0) table.deleted = {partitions, model::Timestamp(9)};
     for (int i = 0; i < partitions; ++i) {
       PartitionState& partition = table.partitions[fmt::format("p{}", i)];
       partition = {i, "positions"};
@@ -42,6 +44,20 @@ TEST(TableMirrorState, SurvivesItsTextAlsoWhenItIsCompressed) {
   for (const char* text : {"x", "[]", R"({"version":2,"tables":{}})", R"({"version":1,"tables":{"a.b":{}}})",
                            R"({"version":1,"zstd":"AAAA"})"})
     EXPECT_EQ(parse_states(text).code(), ErrorCode::kInvalidConfig) << text;
+}
+
+TEST(TableMirrorDeletedRows, CountThoseThatTheSourceHasDeletedSinceTheCopyBegan) {
+  const auto sum = [](int64_t rows, int64_t time) {
+    return model::DeletedRows{rows, model::Timestamp(time)};
+  };
+  EXPECT_EQ(surplus_rows({}, {}, sum(1, 1)), 0);
+  EXPECT_EQ(surplus_rows(sum(5, 1), sum(5, 1), {}), 0);
+  EXPECT_EQ(surplus_rows(sum(5, 1), sum(8, 2), sum(1, 3)), 2);
+  EXPECT_EQ(surplus_rows(sum(5, 1), sum(8, 2), sum(4, 3)), 0);
+  EXPECT_EQ(surplus_rows(sum(5, 1), sum(3, 2), {}), 3);
+  const model::DeletedRows of_old_release{3, model::Timestamp(4), true};
+  EXPECT_EQ(surplus_rows({}, of_old_release, sum(10, 3)), 3);
+  EXPECT_EQ(surplus_rows({}, of_old_release, sum(13, 5)), 0);
 }
 
 TEST(TableMirrorHistory, NamesWhatTheSourceHasLost) {

@@ -136,9 +136,9 @@ Task<Status> Feed::tend() {
   const int64_t sync = context_.supervisor.sync();
   // One sync ends before the next begins, so that frequent syncs cannot keep moving the goals.
   const bool begins_sync = session.sync <= synced_ && sync > synced_;
-  const bool surveys = begins_sync || table_.now() >= session.next_survey ||
-                       table_.gate.wants_ends(topic_mirror::gate_time(worker_));
-  if (surveys) STROM_CO_TRY(co_await survey());
+  const bool is_awaited = begins_sync || table_.gate.wants_ends(topic_mirror::gate_time(worker_));
+  if (is_awaited) session.next_deletion_count = table_.now();
+  if (is_awaited || table_.now() >= session.next_survey) STROM_CO_TRY(co_await survey());
   if (begins_sync) {
     STROM_CO_TRY(co_await verify_history());
     session.sync = sync;
@@ -287,6 +287,7 @@ Task<Status> Feed::begin_resync(const model::TableInfo& source,
   table_.state = {.target = table_.state.target,
                   .resync = worker_.pipeline().resync_revision(table_.state.target)};
   released_.clear();
+  deleted_rows_.clear();
   arrived_ms_ = worker_.wall_ms();
   co_return co_await table_.store();
 }

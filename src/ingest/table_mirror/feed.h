@@ -38,6 +38,7 @@ class Feed final : public Target {
   async::Task<Status> survey();
   async::Task<Status> release_partitions(const std::vector<SourcePartition>& listed,
                                          const model::TableInfo& target);
+  async::Task<Status> count_deleted_rows(const model::TableInfo& target);
   async::Task<Status> verify_history();
   async::Task<Status> verify_partition(Partition& partition);
   Status take_expiry(Partition& partition, size_t bucket, const BucketFacts& facts);
@@ -63,6 +64,7 @@ class Feed final : public Target {
   bool abandoned_ = false;
   bool gone_ = false;
   std::vector<std::string> released_;
+  std::string deleted_rows_;  // It warns of those that the target may keep, or is empty.
   std::optional<std::map<std::string, int64_t>> promoted_offsets_;  // by model::shard_name()
   int64_t synced_ = 0;  // The target has all that its source had at this sync.
   int64_t tried_ = 0;   // The last session began after the request of this sync.

@@ -1,6 +1,7 @@
 // What a feed tells users and its promotion gate about its progress.
 #include <algorithm>
 
+#include "ingest/table_mirror/deleted_rows.h"
 #include "ingest/table_mirror/feed.h"
 #include "ingest/topic_mirror/targets.h"
 #include "text/abridged_list.h"
@@ -34,6 +35,11 @@ void Feed::report_ends(Millis asked) {
                              .end = partition.source.offsets[i].end.value,
                              .mirrored = bucket.acknowledged});
     }
+  }
+  if (!deleted_rows_.empty() && !accepts_deleted_rows(worker_.pipeline())) {
+    ends.refusal = fmt::format(
+        "{}. If the target never had them, or may keep them, run `strom ingest alter {} --with-deleted-rows`",
+        deleted_rows_, worker_.pipeline().name);
   }
   table_.gate.take_ends(std::move(ends), topic_mirror::gate_time(worker_));
 }
@@ -69,6 +75,7 @@ TargetStatus Feed::status() const {
     report.notes.push_back(fmt::format("the source has dropped partitions that the target keeps: {}",
                                        text::abridged_list(released_)));
   }
+  if (!deleted_rows_.empty() && !table_.gate.promoted()) report.notes.push_back(deleted_rows_);
   if (target_.lacks_lake() && !table_.gate.promoted()) {
     report.notes.push_back(
         fmt::format("the source has a lake; `strom table alter {} --set {}=true` gives the target one",

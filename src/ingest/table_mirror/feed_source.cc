@@ -17,6 +17,7 @@ namespace {
 // The high watermark of a new leader may be behind for a moment. A Fluss server also reports the start of its
 // local log until it leads the bucket and has loaded the list of remote segments.
 constexpr std::chrono::seconds kShorterLogPatience{10};
+constexpr std::chrono::seconds kDeletionCountInterval{10};
 constexpr size_t kAdmissionsPerStep = 32;
 constexpr size_t kMaxReportedGaps = 20;
 
@@ -66,6 +67,7 @@ Task<Status> Feed::survey() {
     partition.buckets.resize(found.offsets.size());
     partition.source = std::move(found);
   }
+  if (began >= session.next_deletion_count) STROM_CO_TRY(co_await count_deleted_rows(*target));
   session.surveyed = began;
   STROM_CO_TRY(co_await acknowledge());
   if (!table_.gate.wants_settling()) report_ends(asked);
@@ -133,6 +135,17 @@ Task<Status> Feed::release_partitions(const std::vector<SourcePartition>& listed
       "the source has replaced partition {}, and the target still has its earlier rows. To copy only that "
       "partition again, run `strom partition drop {} {}`",
       *recreated, table_.target_path, fmt::join(values, " ")));
+}
+
+Task<Status> Feed::count_deleted_rows(const model::TableInfo& target) {
+  const model::DeletedRows in_source = STROM_CO_TRY(from_source(
+      co_await read_deleted_rows(source_.connection(), table_.session->source, source_.deadline())));
+  model::DeletedRows in_target;
+  if (in_source.rows > 0)
+    in_target = STROM_CO_TRY(co_await read_deleted_rows(worker_.connection(), target, worker_.deadline()));
+  deleted_rows_ = describe_surplus(surplus_rows(table_.state.deleted, in_source, in_target), target);
+  table_.session->next_deletion_count = table_.now() + kDeletionCountInterval;
+  co_return Status();
 }
 
 // Follows a survey, before any further row is read.

@@ -62,6 +62,7 @@ struct Session {
   async::Instant opened{};
   async::Instant surveyed{};
   async::Instant next_survey{};
+  async::Instant next_deletion_count{};
   async::Instant next_checkpoint{};
   int64_t sync = 0;  // for which the buckets have their goals
 };

@@ -74,7 +74,7 @@ class SourceTablePlanner {
     partitions_ = STROM_CO_TRY(co_await source_.partitions(table_));
     STROM_CO_TRY(co_await describe());
     STROM_CO_TRY(co_await check_history());
-    co_await check_removed_rows();
+    STROM_CO_TRY(co_await check_removed_rows());
     STROM_CO_TRY(co_await check_reading());
     if (!replaces && plan_.target.action == model::mirror_action::kCreate) {
       const Status own = co_await check_own_lake(source_, table_, plan_.descriptor);
@@ -191,14 +191,22 @@ class SourceTablePlanner {
     co_return Status();
   }
 
-  Task<void> check_removed_rows() {
-    if (!table_.options.lake_enabled || table_.has_primary_key() || !source_.is_strom()) co_return;
-    client::LakeClient lake(source_.connection());
-    const auto record = co_await lake.readable_record(table_, source_.deadline());
-    if (!record.ok() || !record->node.removal) co_return;
+  Task<Status> check_removed_rows() {
+    const model::DeletedRows deleted = STROM_CO_TRY(
+        from_source(co_await read_deleted_rows(source_.connection(), table_, source_.deadline())));
+    if (!STROM_CO_TRY(co_await may_log_deleted_rows(source_, partitions_, deleted))) {
+      plan_.deleted = deleted;
+      co_return Status();
+    }
+    const bool accepted = accepts_deleted_rows(source_.worker().pipeline());
     plan_.add({.code = "removed_rows",
                .message = "rows were deleted from its lake, and the target gets those that its log still has",
-               .remedy = "Repeat each DELETE on the target, with PURGE."});
+               .remedy = accepted
+                             ? "Repeat each DELETE on the target, with PURGE."
+                             : "Wait until all records from before the latest DELETE have expired, or add "
+                               "--with-deleted-rows and repeat each DELETE on the target, with PURGE.",
+               .blocks = !accepted});
+    co_return Status();
   }
 
   // Tries what the copy will do, on the longest log and on one snapshot.

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "ingest/table_mirror/deleted_rows.h"
 #include "ingest/table_mirror/source_cluster.h"
 #include "ingest/table_mirror/target_options.h"
 
@@ -15,6 +16,7 @@ struct TablePlan {
   model::PlannedTarget target;
   model::TableDescriptor descriptor = {};
   std::vector<model::MirrorFinding> findings = {};
+  model::DeletedRows deleted = {};  // in the source, if its logs have none of them any more
 
   void add(model::MirrorFinding finding);
   // Returns the first finding that blocks, with its remedy, or an empty string.

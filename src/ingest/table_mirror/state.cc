@@ -54,6 +54,8 @@ json::Sorted table_to_json(const TableState& table) {
                      {"partitions", json::Sorted::object()}};
   for (const model::ShardRange& gap : table.gaps)
     value["gaps"].push_back(json::Sorted::array({gap.shard, gap.from, gap.to}));
+  if (table.deleted.rows > 0)
+    value["deleted"] = json::Sorted::array({table.deleted.rows, table.deleted.time.value});
   json::Sorted& partitions = value["partitions"];
   for (const auto& [name, partition] : table.partitions) partitions[name] = partition_to_json(partition);
   return value;
@@ -75,6 +77,10 @@ TableState table_from_json(const json::Sorted& value) {
   value.at("copied").get_to(table.copied_rows);
   value.at("estimated").get_to(table.estimated_rows);
   value.at("broken").get_to(table.broken);
+  if (value.contains("deleted")) {
+    const auto [rows, time] = value.at("deleted").get<std::array<int64_t, 2>>();
+    table.deleted = {rows, model::Timestamp(time)};
+  }
   for (const json::Sorted& gap : value.at("gaps"))
     table.gaps.push_back({gap.at(0).get<std::string>(), gap.at(1).get<int64_t>(), gap.at(2).get<int64_t>()});
   for (const auto& partition : value.at("partitions").items())

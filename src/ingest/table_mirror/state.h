@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "model/lake_table_node.h"
 #include "model/mirror_promotion.h"
 
 namespace strom::ingest::table_mirror {
@@ -45,7 +46,8 @@ struct TableState {
   // The target's schema with this ID has the columns of the source's schema with that one.
   int32_t target_schema = 0;
   int32_t source_schema = 0;
-  std::string truncations = {};  // the source's table.kafka.start-offsets when the copy began
+  std::string truncations = {};     // the source's table.kafka.start-offsets when the copy began
+  model::DeletedRows deleted = {};  // by the source, and gone from its logs when the copy began
   // The CRC-32C of each property that the target last got from its source or from --set.
   std::map<std::string, uint32_t> properties = {};
   bool listed = false;  // All partitions that the source had at the start are in `partitions`.

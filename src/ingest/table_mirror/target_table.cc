@@ -65,6 +65,7 @@ Task<Result<model::TableInfo>> TargetTable::create(const model::TableInfo& sourc
   table_.state.source_created = source.created.value;
   table_.state.source_schema = source.schema_id.value;
   table_.state.truncations = model::setting_or(source.properties, model::kStartOffsetsKey);
+  table_.state.deleted = plan.deleted;
   table_.state.properties = property_checksums(plan.descriptor);
   table_.state.estimated_rows = plan.target.estimated_records.value_or(0);
   STROM_CO_TRY(co_await table_.store());

@@ -131,6 +131,7 @@ std::optional<PromotionGate::Obstacle> PromotionGate::obstacle() const {
   if (!failure_.empty()) return Obstacle{failure_};
   if (!ends_ || (request_ != 0 && !read_during_request_))
     return Obstacle{"the source's end offsets have not been read yet"};
+  if (!ends_->refusal.empty()) return Obstacle{ends_->refusal, true};
   if (auto found = source_obstacle()) return found;
   if (ends_->copying) return Obstacle{"the first copy has not finished; `strom ingest sync` waits for it"};
   for (const ShardEnd& shard : ends_->shards) {

@@ -36,7 +36,8 @@ struct SourceEnds {
   Millis asked{0};  // before the request was sent
   // All of them, from a listing that is as new: partitions that the target lacks too, with `mirrored` at 0.
   std::vector<ShardEnd> shards = {};
-  bool copying = false;  // A table's first copy or its replay has not ended, whatever `mirrored` says.
+  bool copying = false;      // A table's first copy or its replay has not ended, whatever `mirrored` says.
+  std::string refusal = {};  // another obstacle that waiting does not end, with its remedy
 };
 
 // All times come from one monotonic clock, such as gate_time() of ingest/topic_mirror/targets.h.

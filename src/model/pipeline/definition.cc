@@ -43,6 +43,7 @@ constexpr auto kSettingRules = std::to_array<SettingRule>({
     {pipeline_setting::kMode, "append, upsert, debezium, mirror", true},
     {.key = pipeline_setting::kGroups},
     {pipeline_setting::kWithoutHistory, "true, false"},
+    {pipeline_setting::kWithDeletedRows, "true, false"},
     {pipeline_setting::kOnBadRecord, "dead-letter, stop", true},
     {.key = pipeline_setting::kUnchangedPlaceholder, .only_topics = true},
     {.key = pipeline_setting::kRegistry, .only_topics = true},
@@ -102,7 +103,8 @@ Status check_mirror_setting(const Pipeline& pipeline, std::string_view key) {
   };
   if (key == setting::kGroups && !(pipeline.mirrors() && topics))
     return refuse("requires --from kafka://HOST:PORT and --mode mirror");
-  if (key == setting::kWithoutHistory && !(pipeline.mirrors() && !topics))
+  if ((key == setting::kWithoutHistory || key == setting::kWithDeletedRows) &&
+      !(pipeline.mirrors() && !topics))
     return refuse(
         "applies only to a mirror of tables, from fluss://HOST:PORT or with --tables and --mode mirror");
   if (!pipeline.mirrors()) return {};

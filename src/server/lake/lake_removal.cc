@@ -27,6 +27,7 @@ Result<model::RemovalOrder> checked_removal_order(const LakeRemoveRequest& reque
   }
   model::RemovalOrder order{request.removal_id(), model::SchemaId(request.schema_id())};
   if (request.has_partition()) order.partition = request.partition();
+  order.drops_partitions = request.has_partition() || request.drops_partitions();
   if (!request.has_predicate()) return order;
   const Slice encoded = Slice::copy(as_bytes(request.predicate()));
   STROM_TRY(rpc::decode_predicate(STROM_TRY(rpc::parse_message<proto::PbPredicate>(encoded)), schema));

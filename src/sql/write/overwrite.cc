@@ -57,7 +57,8 @@ class Overwrite {
       tests.push_back(STROM_TRY(
           format::Predicate::compare(table_.schema, position, format::Operator::kEqual, {std::move(value)})));
     }
-    return client::LakeRemoval{.table = table_, .where = format::Predicate::all_of(std::move(tests))};
+    return client::LakeRemoval{
+        .table = table_, .where = format::Predicate::all_of(std::move(tests)), .drops_partitions = true};
   }
 
   // A refusal should not come only after a long query.

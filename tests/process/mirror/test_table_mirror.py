@@ -312,12 +312,54 @@ def test_a_dry_run_names_expired_rows_that_the_lake_keeps_and_deleted_ones_that_
     cli.strom(server, "sql", "--write", "DELETE FROM lake.log WHERE id = 2")
     mirror = Mirror(server, "copy")
     found = tables.findings(mirror, "--mode", "mirror", "--tables", "lake.*")[2]
-    assert found["table lake.ttl", "lake_history"]["blocks"] and not found["table lake.log", "removed_rows"]["blocks"]
-    mirror.of_tables(None, "lake.log").sync()
+    assert found["table lake.ttl", "lake_history"]["blocks"] and found["table lake.log", "removed_rows"]["blocks"]
+    assert "--with-deleted-rows" in mirror.failure("create", "--mode", "mirror", "--tables", "lake.log")
+    mirror.of_tables(None, "lake.log", "--with-deleted-rows").sync()
     sync(server, "copy.log")
     assert rows(server, "copy.log", "--lake-only") == numbered(0, 3)
     cli.strom(server, "sql", "--write", 'DELETE FROM "copy".log WHERE id = 2 PURGE')
     assert rows(server, "copy.log", "--lake-only") == numbered(0, 2)
+
+
+@pytest.mark.parametrize("lake_format", ["iceberg", pytest.param("paimon", marks=pytest.mark.full)])
+def test_a_target_with_rows_that_its_source_has_deleted_is_not_promoted(make_server, tmp_path, lake_format):
+    old = make_server(lake_options(lake_format, tmp_path / "old")).start()
+    new = make_server(lake_options(lake_format, tmp_path / "new") | MIRROR_OPTIONS).start()
+
+    def sql(server, statement):
+        cli.strom(server, "sql", "--write", statement)
+
+    for table in ("shop.t", "shop.kept", "shop.days"):
+        create(old, table, "--partition-by", "day,id" if table == "shop.days" else "day", *LAKE, columns="id INT, v STRING, day STRING")
+        cli.write(old, "append", table, numbered(0, 4, day="a") + numbered(4, 6, day="b"))
+    # Neither leaves a removed row in a log.
+    sql(old, "DELETE FROM shop.t WHERE id = 0; TRUNCATE shop.t")
+    sql(old, "INSERT OVERWRITE shop.days PARTITION (day = 'b') VALUES (9, 'new')")
+    cli.write(old, "append", "shop.t", numbered(0, 6, day="a"))
+    mirror = Mirror(new, "move").of_tables(old, "shop.*", "--without-history")
+    plain = Mirror(new, "plain").of_tables(old, "shop.kept", "--database", "plain", "--set", "table.datalake.enabled=false")
+    mirror.sync()
+    plain.sync()
+    sql(old, "DELETE FROM shop.t WHERE id = 1; DELETE FROM shop.t WHERE id >= 4; DELETE FROM shop.kept")
+    mirror.sync()
+    assert "3 in all; repeat each DELETE on shop.t" in str(mirror.tables()["shop.t"])
+    sql(old, "TRUNCATE shop.days")
+    for day, key in [*(("a", key) for key in range(4)), ("b", 9)]:
+        command = ["partition", "drop", "shop.days", f"day={day}", f"id={key}"]
+        poll(lambda command=command: cli.run(new, *command).returncode == 0, "the partition is not released", LIMIT_S)
+    mirror.promote("shop.days")
+    sql(new, "DELETE FROM shop.t WHERE id >= 4 PURGE")
+    assert "1 in all; repeat each DELETE on shop.t" in mirror.failure("promote", "shop.t")
+    sql(new, "DELETE FROM shop.t WHERE id = 1 PURGE")
+    mirror.promote("shop.t")
+    assert rows(new, "shop.t", "--lake-only") == rows(old, "shop.t", "--lake-only") != []
+    assert "`strom ingest alter move --with-deleted-rows`" in mirror.failure("promote", "shop.kept")
+    mirror.run("alter", "--with-deleted-rows")
+    mirror.promote("shop.kept")
+    assert "6 in all; give it a lake" in plain.failure("promote", "plain.kept")
+    cli.strom(new, "table", "alter", "plain.kept", *LAKE)
+    sql(new, "DELETE FROM plain.kept WHERE id >= 0 PURGE")
+    plain.promote("plain.kept")
 
 
 @pytest.mark.parametrize("mechanism", ["SCRAM-SHA-256", pytest.param("PLAIN", marks=pytest.mark.full)])
