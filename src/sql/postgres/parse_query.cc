@@ -101,6 +101,11 @@ Query joined_operands(Typing& typing, std::vector<Query> operands, std::vector<s
   return whole;
 }
 
+// In a WITH RECURSIVE list, DuckDB takes every UNION for a recursive one.
+std::string without_recursion(const Query& body) {
+  return body.has_list ? body.sql() : fmt::format("SELECT * FROM ({})", body.sql());
+}
+
 // Whether the name stands where a table could, within the bracket at `open`.
 bool may_read_table(const std::vector<Token>& tokens, size_t open, const std::string& name) {
   for (size_t i = open + 1; i < tokens[open].closing; ++i) {
@@ -176,8 +181,8 @@ std::string Parser::common_table(bool is_recursive) {
   const char* storage = take_all("not", "materialized") ? "NOT MATERIALIZED "
                         : take("materialized")          ? "MATERIALIZED "
                                                         : "";
-  is_recursive = is_recursive && peek().is("(") && may_read_table(tokens_, at_, name);
-  if (is_recursive) {
+  const bool reads_itself = is_recursive && peek().is("(") && may_read_table(tokens_, at_, name);
+  if (reads_itself) {
     // Until its first operand has been read, the columns are only the given names.
     Relation self{name, {}, false};
     for (const std::string& own : names) self.columns.push_back({labelled({}, own)});
@@ -185,7 +190,7 @@ std::string Parser::common_table(bool is_recursive) {
     recursive_body_ = at_ + 1;
   }
   Query body = subquery();
-  if (is_recursive) common_tables_.pop_back();
+  if (reads_itself) common_tables_.pop_back();
   rename_columns(body.result, names);
   std::vector<std::string> sql_names = distinct_sql_names(body.result.columns);
   if (!body.result.is_known) {
@@ -195,7 +200,7 @@ std::string Parser::common_table(bool is_recursive) {
   common_tables_.push_back({name, body.result.columns, body.result.is_known});
   return fmt::format("{}{} AS {}({})", quoted_name(name),
                      sql_names.empty() ? "" : fmt::format("({})", fmt::join(sql_names, ", ")), storage,
-                     body.sql());
+                     is_recursive && !reads_itself ? without_recursion(body) : body.sql());
 }
 
 std::string Parser::with_clause() {

@@ -58,6 +58,7 @@ SELECT first, second / 2 FROM orders AS o (first, second) ORDER BY 1
 SELECT row_to_json(o), to_jsonb(o) FROM (SELECT id, total, placed FROM orders) o ORDER BY id
 SELECT * FROM big_orders WHERE id / 2 = 2 ORDER BY id DESC
 = WITH totals AS (SELECT customer, sum(id) AS ids FROM orders GROUP BY 1), halves (who, half) AS MATERIALIZED (SELECT customer, ids / 2 FROM totals) SELECT * FROM halves ORDER BY who
+WITH RECURSIVE least_one AS (SELECT 2 AS n UNION SELECT 1 ORDER BY 1 LIMIT 1) SELECT n FROM least_one
 WITH RECURSIVE steps (n) AS (SELECT 100 UNION ALL SELECT n / 3 FROM steps WHERE n > 0) SELECT n FROM steps ORDER BY n
 = WITH RECURSIVE growth AS (SELECT 1 AS year, 100::numeric AS amount UNION ALL SELECT year + 1, amount * 1.05 FROM growth WHERE year < 4) SELECT * FROM growth ORDER BY 1
 VALUES (1, 'a', NULL), (2147483648, NULL, date '2024-01-01') ORDER BY column1 DESC
