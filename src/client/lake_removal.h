@@ -19,7 +19,7 @@ struct LakeRemoval {
   std::optional<format::Predicate> where = std::nullopt;
   // Only rows of the partition with this name, as ResolvedPartition::name() gives it. It need not exist.
   std::optional<std::string> partition = std::nullopt;
-  bool drops_partitions = false;  // `where` selects partitions, whose logs the caller drops too.
+  bool drops_partitions = false;  // The rows fill whole partitions, whose logs the caller drops too.
 };
 
 struct LakeRemovalResult {

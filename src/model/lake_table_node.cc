@@ -130,7 +130,7 @@ Json own_lake_members(const LakeTableNode& node) {
     if (removal->is_registered) own["removal"]["registered"] = true;
     own["deleted_rows"] = node.deleted.rows;
     own["deleted_time"] = node.deleted.time.value;
-    if (node.deleted.is_only_latest) own["deleted_earlier"] = true;
+    if (node.deleted.may_lack_earlier) own["deleted_earlier"] = true;
   }
   for (const PreparedOffsets& file : node.prepared) {
     Json entry{{"name", file.name}};
@@ -166,7 +166,7 @@ void LakeTableNode::complete_removal(std::string_view name) {
   const auto file = std::ranges::find(prepared, name, &PreparedOffsets::name);
   if (!removal || file == prepared.end() || file->removed_rows == 0) return;
   if (!removed_rows(file->removal_id) && !file->drops_partitions && deleted.time != removal->time)
-    deleted = {deleted.rows + file->removed_rows, removal->time, deleted.is_only_latest};
+    deleted = {deleted.rows + file->removed_rows, removal->time, deleted.may_lack_earlier};
   file->completes_removal = true;
   removal =
       PreparedRemoval{file->removal_id, file->removed_rows, offsets_file_number(name), removal->time, true};

@@ -48,7 +48,7 @@ struct PreparedRemoval {
 struct DeletedRows {
   int64_t rows = 0;
   Timestamp time = kNoTimestamp;  // of the latest
-  bool is_only_latest = false;    // Release 0.4 has written the node. This is not stored.
+  bool may_lack_earlier = false;  // The sum began with the only removal that release 0.4 keeps.
   friend bool operator==(const DeletedRows&, const DeletedRows&) = default;
 };
 

@@ -5,6 +5,7 @@
 #include "base/logging.h"
 #include "coordinator/lake/rules.h"
 #include "model/lake_layout.h"
+#include "model/mirror.h"
 
 namespace strom::coordinator {
 
@@ -39,8 +40,17 @@ TieringSchedule::Config tiering_config_of(const Settings& settings) {
           .strom_timeout = settings.options.get(option::kLakeWorkerTimeout)};
 }
 
-bool drops_partitions(const RemovalQueue::Removal* removal) {
-  return removal != nullptr && removal->order->drops_partitions;
+// Fails if a mirror has created the partition again, since the removal could then take its new rows.
+Result<bool> drops_partitions(const Coordinator& coordinator, const RemovalQueue::Removal* removal) {
+  const TableState* table = removal != nullptr ? coordinator.state().find_table(removal->key.table) : nullptr;
+  if (table == nullptr) return false;
+  const std::optional<std::string>& partition = removal->order->partition;
+  if (partition && table->partitions.contains(*partition) &&
+      model::mirror_of(table->registration.properties)) {
+    return make_error(ErrorCode::kInvalidTable, "the mirror has copied partition {} again; resync {}",
+                      *partition, table->path);
+  }
+  return removal->order->drops_partitions;
 }
 
 }  // namespace
@@ -295,10 +305,9 @@ Task<Result<std::string>> Lake::prepare(TableId table, model::LakeOffsets offset
   if (!how.removed) co_return co_await registry_.prepare(table, std::move(offsets), how);
   const RemovalKey key{table, how.removed->removal};
   STROM_CO_TRY(co_await confirm_removal(key));
-  how.drops_partitions = drops_partitions(removals_.find(key));
+  how.drops_partitions = STROM_CO_TRY(drops_partitions(coordinator_, removals_.find(key)));
   std::string path = STROM_CO_TRY(co_await registry_.prepare(table, std::move(offsets), how));
-  const RemovalQueue::Removal* removal = removals_.find(key);
-  if (removal != nullptr && !removal->is_empty) co_return path;
+  if (const auto* removal = removals_.find(key); removal != nullptr && !removal->is_empty) co_return path;
   co_return make_error(ErrorCode::kFencedTieringEpoch, "the removal has ended meanwhile");
 }
 

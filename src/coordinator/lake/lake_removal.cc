@@ -21,8 +21,11 @@ constexpr int32_t kMaxRemovalRounds = 3;
 // The lake of a mirror can lose the rows that an erasure names, and the partitions that the servers lack.
 Status check_client_may_remove(const TableState& table, const model::RemovalOrder& order) {
   if (order.predicate) return {};
-  if (!order.partition || table.partitions.contains(*order.partition))
-    STROM_TRY(model::check_mirror_writer(table.path, table.registration.properties, 0));
+  const Status writable = model::check_mirror_writer(table.path, table.registration.properties, 0);
+  if (!order.partition) STROM_TRY(Status(writable));
+  if (!writable.ok() && table.partitions.contains(*order.partition))
+    return reword(writable.error(), "the mirror has copied partition {} again; resync {}", *order.partition,
+                  table.path);
   if (table_info(table).options.ingest_read_only) return model::read_only_refusal(table.path);
   return {};
 }

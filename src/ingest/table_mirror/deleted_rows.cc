@@ -40,7 +40,7 @@ int64_t surplus_rows(const DeletedRows& before, const DeletedRows& source, const
   // The sum starts again if a coordinator of release 0.4 has written the node meanwhile.
   const int64_t since = source.rows > before.rows ? source.rows - before.rows : source.rows;
   // Earlier DELETEs count only in the target's sum, where they must not make up for this one.
-  if (source.is_only_latest && target.time < source.time) return since;
+  if (source.may_lack_earlier && target.time < source.time) return since;
   return std::max<int64_t>(since - target.rows, 0);
 }
 

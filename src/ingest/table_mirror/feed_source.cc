@@ -18,6 +18,8 @@ namespace {
 // local log until it leads the bucket and has loaded the list of remote segments.
 constexpr std::chrono::seconds kShorterLogPatience{10};
 constexpr std::chrono::seconds kDeletionCountInterval{10};
+constexpr std::string_view kPurgeAdvice =
+    " --purge`, or without --purge if the source's lake keeps those rows";
 constexpr size_t kAdmissionsPerStep = 32;
 constexpr size_t kMaxReportedGaps = 20;
 
@@ -133,8 +135,9 @@ Task<Status> Feed::release_partitions(const std::vector<SourcePartition>& listed
   for (const auto& [key, value] : again->spec.entries) values.push_back(fmt::format("{}={}", key, value));
   co_return table_.needs_resync(fmt::format(
       "the source has replaced partition {}, and the target still has its earlier rows. To copy only that "
-      "partition again, run `strom partition drop {} {}`",
-      *recreated, table_.target_path, fmt::join(values, " ")));
+      "partition again, run `strom partition drop {} {}{}",
+      *recreated, table_.target_path, fmt::join(values, " "),
+      target.options.lake_enabled ? kPurgeAdvice : "`"));
 }
 
 Task<Status> Feed::count_deleted_rows(const model::TableInfo& target) {

@@ -199,13 +199,15 @@ class SourceTablePlanner {
       co_return Status();
     }
     const bool accepted = accepts_deleted_rows(source_.worker().pipeline());
-    plan_.add({.code = "removed_rows",
-               .message = "rows were deleted from its lake, and the target gets those that its log still has",
-               .remedy = accepted
-                             ? "Repeat each DELETE on the target, with PURGE."
-                             : "Wait until all records from before the latest DELETE have expired, or add "
-                               "--with-deleted-rows and repeat each DELETE on the target, with PURGE.",
-               .blocks = !accepted});
+    plan_.add(
+        {.code = "removed_rows",
+         .message = "rows were deleted from its lake, and the target gets those that its log still has",
+         .remedy =
+             accepted
+                 ? "Repeat each DELETE on the target, with PURGE."
+                 : "Wait until all records from before the latest DELETE have expired, or give the pipeline "
+                   "--with-deleted-rows and repeat each DELETE on the target, with PURGE.",
+         .blocks = !accepted});
     co_return Status();
   }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "coordinator/ingest/pipelines.h"
+#include "coordinator/lake/lake.h"
 #include "model/mirror.h"
 #include "model/mirror_report.h"
 
@@ -20,6 +21,17 @@ bool has_released_partition(const coordinator::Pipelines& pipelines, const model
   });
 }
 
+// A purge goes on after its drop, and would take the rows of the partition's next copy from the lake.
+Status check_not_being_purged(const Home& home, const coordinator::CreatePartition& create) {
+  const coordinator::TableState* table = home.coordinator->state().find_table(create.path);
+  if (table == nullptr || home.lake == nullptr) return {};
+  const auto partition = model::resolve_partition(create.path, table->registration.partition_keys,
+                                                  create.spec, model::PartitionUse::kExisting);
+  if (!partition.ok() || !home.lake->removals().empties(table->id(), partition->name())) return {};
+  return make_error(ErrorCode::kRequestTimeOut, "partition {} of {} is being purged; retry",
+                    partition->qualified_name(), create.path);
+}
+
 }  // namespace
 
 async::Task<Result<coordinator::Event>> admit_partition_change(Home& home, coordinator::Event event) {
@@ -27,6 +39,8 @@ async::Task<Result<coordinator::Event>> admit_partition_change(Home& home, coord
   auto* drop = std::get_if<coordinator::DropPartition>(&event);
   const auto active = home.coordinator;
   const auto pipelines = home.pipelines;
+  if (active != nullptr && create != nullptr && create->mirror != 0)
+    STROM_CO_TRY(check_not_being_purged(home, *create));
   if (active == nullptr ||
       ((create == nullptr || create->mirror != 0) && (drop == nullptr || drop->mirror != 0)))
     co_return event;

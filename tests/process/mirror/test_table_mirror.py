@@ -3,6 +3,7 @@
 import datetime
 import json
 import signal
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -13,7 +14,7 @@ from certificates import Authority
 from cluster import SAFE
 from harness import poll
 from ingest_fixtures import LIMIT_S, repeating
-from lake import lake_options, sync
+from lake import TierWorker, lake_options, sync
 from mirror_fixtures import MIRROR_OPTIONS, Mirror
 from table_mirrors import KEY, Workload, create, describe, rows
 from tiering import wait_until_tiered
@@ -340,9 +341,15 @@ def test_a_target_with_rows_that_its_source_has_deleted_is_not_promoted(make_ser
     plain = Mirror(new, "plain").of_tables(old, "shop.kept", "--database", "plain", "--set", "table.datalake.enabled=false")
     mirror.sync()
     plain.sync()
+    sync(new, "shop.days")
     sql(old, "DELETE FROM shop.t WHERE id = 1; DELETE FROM shop.t WHERE id >= 4; DELETE FROM shop.kept")
     mirror.sync()
     assert "3 in all; repeat each DELETE on shop.t" in str(mirror.tables()["shop.t"])
+    sql(old, "INSERT OVERWRITE shop.days PARTITION (day = 'b') VALUES (9, 'newer')")
+    tables.run_remedy(new, tables.stopped(mirror)["shop.days"], "partition drop")
+    mirror.sync()
+    sync(new, "shop.days")
+    assert [row["v"] for row in rows(new, "shop.days", "--lake-only") if row["day"] == "b"] == ["newer"]
     sql(old, "TRUNCATE shop.days")
     for day, key in [*(("a", key) for key in range(4)), ("b", 9)]:
         command = ["partition", "drop", "shop.days", f"day={day}", f"id={key}"]
@@ -355,11 +362,37 @@ def test_a_target_with_rows_that_its_source_has_deleted_is_not_promoted(make_ser
     assert rows(new, "shop.t", "--lake-only") == rows(old, "shop.t", "--lake-only") != []
     assert "`strom ingest alter move --with-deleted-rows`" in mirror.failure("promote", "shop.kept")
     mirror.run("alter", "--with-deleted-rows")
-    mirror.promote("shop.kept")
+    done = cli.run(new, "ingest", "promote", "move", "shop.kept", "--max-wait", f"{LIMIT_S}s")
+    assert done.returncode == 0 and "warning: shop.kept: the target may keep rows that were deleted" in done.stderr
     assert "6 in all; give it a lake" in plain.failure("promote", "plain.kept")
     cli.strom(new, "table", "alter", "plain.kept", *LAKE)
     sql(new, "DELETE FROM plain.kept WHERE id >= 0 PURGE")
     plain.promote("plain.kept")
+
+
+@pytest.mark.full
+def test_a_slow_purge_of_a_replaced_partition_spares_its_next_copy(make_server, tmp_path):
+    old = make_server(lake_options("iceberg", tmp_path / "old")).start()
+    new = make_server(lake_options("iceberg", tmp_path / "new") | MIRROR_OPTIONS | {"strom.lake.tiering": "external"}).start()
+    create(old, "shop.t", "--partition-by", "day", *LAKE, columns="id INT, v STRING, day STRING")
+    cli.write(old, "append", "shop.t", numbered(0, 3, day="a"))
+    mirror = Mirror(new, "move").of_tables(old, "shop.t")
+    mirror.sync()
+    cli.strom(old, "sql", "--write", "INSERT OVERWRITE shop.t PARTITION (day = 'a') VALUES (9, 'new')")
+    error = tables.stopped(mirror)["shop.t"]
+    with ThreadPoolExecutor(1) as pool, TierWorker(new, tmp_path / "worker.log") as worker:
+        sync(new, "shop.t")
+        worker.process.send_signal(signal.SIGSTOP)
+        purge = pool.submit(tables.run_remedy, new, error, "partition drop")
+        try:
+            poll(lambda: "day=a" not in cli.strom(new, "partition", "list", "shop.t"), "the partition stays", LIMIT_S)
+            mirror.wait_for(lambda status: "is being purged" in str(status) or "new" in str(rows(new, "shop.t")))
+        finally:
+            worker.process.send_signal(signal.SIGCONT)
+        purge.result()
+        mirror.sync()
+        sync(new, "shop.t")
+    assert rows(new, "shop.t", "--lake-only") == [{"id": 9, "v": "new", "day": "a"}]
 
 
 @pytest.mark.parametrize("mechanism", ["SCRAM-SHA-256", pytest.param("PLAIN", marks=pytest.mark.full)])
