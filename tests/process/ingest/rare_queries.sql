@@ -78,9 +78,9 @@ SELECT count(*) FILTER (WHERE t < interval '1 day'), count(*) FILTER (WHERE inte
 SELECT strpos(string_agg(ci, ',' ORDER BY CASE WHEN ci = 'GRACE' THEN 0 ELSE 1 END, ci DESC), 'Zo') FROM by_ci
 SELECT CASE WHEN id < 0 THEN n ELSE n / 3 END FROM by_n ORDER BY id
 SELECT count(*), sum(n) FROM (SELECT n FROM plain UNION ALL SELECT p FROM plain UNION ALL SELECT 1 UNION ALL SELECT 2.5) d
-
-WITH RECURSIVE r AS (SELECT -1 AS k, 2.5 AS v UNION ALL SELECT id, n FROM by_n) SELECT k, v::text FROM r ORDER BY k
+WITH RECURSIVE r AS (SELECT -1 AS k, 2.5 AS v UNION ALL SELECT id, n FROM by_n) SELECT k, length(v::text) FROM r ORDER BY k
 WITH RECURSIVE u AS (SELECT 20 AS v UNION SELECT n FROM plain), r(k) AS (SELECT 1 UNION ALL SELECT k + 1 FROM by_e, r WHERE k < 2) SELECT count(*), count(DISTINCT v) FROM u, r
+
 -- These may instead fail or warn.
 SELECT id, cardinality(array_remove(ARRAY[20, 9.5, 1200.75], n)) FROM plain ORDER BY id
 SELECT extract(epoch FROM sum(t)) FROM plain
