@@ -28,7 +28,8 @@ Status check_not_being_purged(const Home& home, const coordinator::CreatePartiti
   const auto partition = model::resolve_partition(create.path, table->registration.partition_keys,
                                                   create.spec, model::PartitionUse::kExisting);
   if (!partition.ok() || !home.lake->removals().empties(table->id(), partition->name())) return {};
-  return make_error(ErrorCode::kRequestTimeOut, "partition {} of {} is being purged; retry",
+  // The worker's client would repeat a retriable error without showing it in the pipeline's status.
+  return make_error(ErrorCode::kUnknownServerError, "partition {} of {} is being purged",
                     partition->qualified_name(), create.path);
 }
 

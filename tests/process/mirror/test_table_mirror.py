@@ -373,7 +373,8 @@ def test_a_target_with_rows_that_its_source_has_deleted_is_not_promoted(make_ser
 @pytest.mark.full
 def test_a_slow_purge_of_a_replaced_partition_spares_its_next_copy(make_server, tmp_path):
     old = make_server(lake_options("iceberg", tmp_path / "old")).start()
-    new = make_server(lake_options("iceberg", tmp_path / "new") | MIRROR_OPTIONS | {"strom.lake.tiering": "external"}).start()
+    external = {"strom.lake.tiering": "external", "strom.lake.worker-timeout": "5min"}
+    new = make_server(lake_options("iceberg", tmp_path / "new") | MIRROR_OPTIONS | external).start()
     create(old, "shop.t", "--partition-by", "day", *LAKE, columns="id INT, v STRING, day STRING")
     cli.write(old, "append", "shop.t", numbered(0, 3, day="a"))
     mirror = Mirror(new, "move").of_tables(old, "shop.t")
