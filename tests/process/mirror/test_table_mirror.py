@@ -331,7 +331,8 @@ def test_a_target_with_rows_that_its_source_has_deleted_is_not_promoted(make_ser
         cli.strom(server, "sql", "--write", statement)
 
     for table in ("shop.t", "shop.kept", "shop.days"):
-        create(old, table, "--partition-by", "day,id" if table == "shop.days" else "day", *LAKE, columns="id INT, v STRING, day STRING")
+        keys = "day,id" if table == "shop.days" else "day"
+        create(old, table, "--partition-by", keys, *LAKE, columns="id INT, v STRING, day STRING")
         cli.write(old, "append", table, numbered(0, 4, day="a") + numbered(4, 6, day="b"))
     # Neither leaves a removed row in a log.
     sql(old, "DELETE FROM shop.t WHERE id = 0; TRUNCATE shop.t")
