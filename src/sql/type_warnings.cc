@@ -1,5 +1,7 @@
 #include "sql/type_warnings.h"
 
+#include <tuple>
+
 #include "base/contains.h"
 #include "model/logical_type.h"
 #include "pgwire/logical_values.h"
@@ -30,11 +32,14 @@ class ComparisonSearch {
     if (!reads_column(tokens_, column)) return false;
     for (size_t i = 0; i < tokens_.size(); ++i)
       removes_duplicates_ |= is(i, "DISTINCT UNION INTERSECT EXCEPT") && !is(i + 1, "ALL FROM");
-    std::vector<std::string_view> outer;
+    std::vector<std::pair<std::string_view, bool>> outer;
     for (size_t i = 0; i < tokens_.size(); ++i) {
-      if (is(i, "(")) outer.push_back(clause_);
+      if (is(i, "(")) {
+        outer.emplace_back(clause_, is_in_extreme_);
+        is_in_extreme_ |= is(i - 1, "GREATEST LEAST");
+      }
       if (is(i, ")") && !outer.empty()) {
-        clause_ = outer.back();
+        std::tie(clause_, is_in_extreme_) = outer.back();
         outer.pop_back();
       }
       if (is(i, "SELECT FROM WHERE ON USING HAVING QUALIFY GROUP PARTITION ORDER SET") &&
@@ -63,8 +68,7 @@ class ComparisonSearch {
   bool is_ordered(size_t first, size_t last) const {
     return is(last + 1, kRanges) || is(first - 1, kRanges) ||
            (is(last + 1, "NOT") && is(last + 2, "BETWEEN")) ||
-           (is(first - 1, "AND") && is(first - 3, "BETWEEN")) ||
-           (is(first - 1, "(") && is(first - 2, "GREATEST LEAST"));
+           (is(first - 1, "AND") && is(first - 3, "BETWEEN")) || is_in_extreme_;
   }
 
   // A constant counts wherever it is, because the column may have an alias there.
@@ -98,6 +102,7 @@ class ComparisonSearch {
     const bool meets_text = is_text(at + 2) || is_text(first - 2);
     if (type_.kind == kEnum)
       return type_.collation.empty() ? has_range && meets_text : has_extreme || (has_range && !meets_text);
+    if (type_.fold() != model::Fold::kNone && (is_in_extreme_ || is(at + 2, "ANY SOME ALL"))) return true;
     if (type_.kind == kChar) {
       const size_t like = is(at + 1, "NOT") ? at + 2 : at + 1;
       return is(like, "LIKE ILIKE") && !(is_text(like + 1) && tokens_[like + 1].text.ends_with("%'"));
@@ -116,7 +121,8 @@ class ComparisonSearch {
   const SqlTokens& tokens_;
   const model::LogicalType& type_;
   bool removes_duplicates_ = false;
-  std::string_view clause_;  // the keyword of the last one that has begun
+  bool is_in_extreme_ = false;  // within the arguments of GREATEST or LEAST
+  std::string_view clause_;     // the keyword of the last one that has begun
 };
 
 }  // namespace
