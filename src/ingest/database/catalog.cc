@@ -115,6 +115,8 @@ std::vector<model::SourceWarning> Catalog::skip_tables(std::vector<SourceTable>&
 // A database that was recreated may have the old keys with other rows, which no count of keys would show. If
 // only one table is left, its replacement is taken for an ordinary swap.
 void Catalog::stop_if_all_are_lost(const std::vector<SourceTable>& described) {
+  // These stop anyway, and their own reason has the right remedy.
+  if (!described.empty() && std::ranges::all_of(described, &SourceTable::withheld)) return;
   std::set<std::string_view> ids;
   for (const SourceTable& table : described) ids.insert(table.id);
   size_t lost = 0;

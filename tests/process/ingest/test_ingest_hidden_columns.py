@@ -44,6 +44,10 @@ def paused(mirror):
     mirror.run("resume")
 
 
+def frozen(mirror):
+    return mirror.frozen_worker()
+
+
 @contextlib.contextmanager
 def relayed(mirror):
     """Yields a list of (view, statements). Each runs in turn, just before the pipeline queries that view of MySQL's catalog."""
@@ -456,7 +460,7 @@ def test_an_excluded_table_is_filled_without_a_log_and_then_exchanged(mirror):
 
 @full
 @on(*MYSQL)
-@pytest.mark.parametrize("meanwhile", [paused, contextlib.nullcontext])
+@pytest.mark.parametrize("meanwhile", [paused, frozen, contextlib.nullcontext])
 def test_an_excluded_table_is_filled_and_then_exchanged(mirror, meanwhile):
     fills = {
         "inserted": ["INSERT INTO archive_inserted SELECT * FROM archive_vault"],
@@ -475,4 +479,5 @@ def test_an_excluded_table_is_filled_and_then_exchanged(mirror, meanwhile):
             mirror.execute(*statements)
             exchange(mirror, name, f"archive_{name}")
     assert_private(mirror)
-    assert all("excluded table" in table["error"] for table in mirror.tables().values())
+    for table in mirror.tables().values():
+        expect(table["error"], "excluded table")
