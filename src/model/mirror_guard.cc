@@ -1,9 +1,12 @@
 #include "model/mirror_guard.h"
 
+#include "base/crc32c.h"
 #include "model/mirror.h"
 #include "model/table_options.h"
 
 namespace strom::model {
+
+constexpr std::string_view kPurgeMarkPrefix = "strom.purging.";
 
 uint64_t mirror_number(std::string_view pipeline_id) {
   return MirrorMark{.pipeline = {}, .id = std::string(pipeline_id)}.writer();
@@ -20,6 +23,23 @@ Status check_mirror_writer(const TablePath& path, const Properties& table, uint6
   if (mark && writer == 0) return Error{ErrorCode::kInvalidTable, mirror_refusal(path, *mark)};
   return make_error(ErrorCode::kInvalidProducerId, "{} was promoted, or is the target of another pipeline",
                     path);
+}
+
+std::string purge_mark_key(std::string_view partition) {
+  return fmt::format("{}{:08x}", kPurgeMarkPrefix, crc32c(as_bytes(partition)));
+}
+
+bool is_purge_mark_key(std::string_view key) { return key.starts_with(kPurgeMarkPrefix); }
+
+std::string partition_drop_command(const TablePath& path, const PartitionSpec& spec) {
+  std::string command = fmt::format("strom partition drop {}", path);
+  for (const auto& [key, value] : spec.entries) command += fmt::format(" {}={}", key, value);
+  return command;
+}
+
+Error copied_again_refusal(const TablePath& path, std::string_view partition) {
+  return make_error(ErrorCode::kInvalidTable, "the mirror has copied partition {} again; resync {}",
+                    partition, path);
 }
 
 Error read_only_refusal(const TablePath& path) {

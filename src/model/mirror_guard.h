@@ -4,9 +4,11 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "base/result.h"
+#include "model/partition.h"
 #include "model/properties.h"
 #include "model/table_path.h"
 
@@ -21,6 +23,16 @@ uint64_t mirror_number(const Properties& table);
 // Succeeds if `writer` is the table's mirror number. Otherwise a mirror gets kInvalidProducerId, and others
 // get kInvalidTable with the pipeline's name and the command that promotes the table. Neither is retried.
 Status check_mirror_writer(const TablePath& path, const Properties& table, uint64_t writer);
+
+// The custom property that a mirror's target has while this partition is being purged. Until it is reset, the
+// pipeline cannot create the partition again.
+std::string purge_mark_key(std::string_view partition);
+bool is_purge_mark_key(std::string_view key);
+
+// The command that drops this partition, for an error that recommends it.
+std::string partition_drop_command(const TablePath& path, const PartitionSpec& spec);
+// A purge whose partition the pipeline has created again would remove the new copy's rows.
+Error copied_again_refusal(const TablePath& path, std::string_view partition);
 
 // What a client gets for any other write than an erasure to a table with table.ingest.read-only. It is not
 // retried.

@@ -5,7 +5,7 @@
 #include "base/logging.h"
 #include "coordinator/lake/rules.h"
 #include "model/lake_layout.h"
-#include "model/mirror.h"
+#include "model/mirror_guard.h"
 
 namespace strom::coordinator {
 
@@ -46,10 +46,8 @@ Result<bool> drops_partitions(const Coordinator& coordinator, const RemovalQueue
   if (table == nullptr) return false;
   const std::optional<std::string>& partition = removal->order->partition;
   if (partition && table->partitions.contains(*partition) &&
-      model::mirror_of(table->registration.properties)) {
-    return make_error(ErrorCode::kInvalidTable, "the mirror has copied partition {} again; resync {}",
-                      *partition, table->path);
-  }
+      model::mirror_number(table->registration.properties) != 0)
+    return model::copied_again_refusal(table->path, *partition);
   return removal->order->drops_partitions;
 }
 

@@ -24,8 +24,7 @@ Status check_client_may_remove(const TableState& table, const model::RemovalOrde
   const Status writable = model::check_mirror_writer(table.path, table.registration.properties, 0);
   if (!order.partition) STROM_TRY(Status(writable));
   if (!writable.ok() && table.partitions.contains(*order.partition))
-    return reword(writable.error(), "the mirror has copied partition {} again; resync {}", *order.partition,
-                  table.path);
+    return model::copied_again_refusal(table.path, *order.partition);
   if (table_info(table).options.ingest_read_only) return model::read_only_refusal(table.path);
   return {};
 }

@@ -7,6 +7,7 @@
 #include "ingest/table_mirror/plan.h"
 #include "ingest/topic_mirror/targets.h"
 #include "model/auto_partition.h"
+#include "model/mirror_guard.h"
 
 namespace strom::ingest::table_mirror {
 
@@ -130,13 +131,10 @@ Task<Status> Feed::release_partitions(const std::vector<SourcePartition>& listed
   }
   if (!recreated) co_return Status();
   const auto again = std::ranges::find(listed, *recreated, &SourcePartition::name);
-  std::vector<std::string> values;
-  values.reserve(again->spec.entries.size());
-  for (const auto& [key, value] : again->spec.entries) values.push_back(fmt::format("{}={}", key, value));
   co_return table_.needs_resync(fmt::format(
       "the source has replaced partition {}, and the target still has its earlier rows. To copy only that "
-      "partition again, run `strom partition drop {} {}{}",
-      *recreated, table_.target_path, fmt::join(values, " "),
+      "partition again, run `{}{}",
+      *recreated, model::partition_drop_command(table_.target_path, again->spec),
       target.options.lake_enabled ? kPurgeAdvice : "`"));
 }
 

@@ -6,6 +6,7 @@
 #include "ingest/target_indexes.h"
 #include "model/logical_type.h"
 #include "model/mirror.h"
+#include "model/mirror_guard.h"
 #include "model/option_traits.h"
 #include "model/overdue_rows.h"
 #include "model/sequence_groups.h"
@@ -104,7 +105,7 @@ class OptionPlanner {
     for (const auto& [key, value] : source_.custom_properties) {
       if (model::is_sequence_group_property(key) && !model::is_recorded_sequence_group(source, key)) {
         leave_out(key, value, "it has no effect in the source, but would have one here");
-      } else {
+      } else if (!model::is_purge_mark_key(key)) {
         table_.custom_properties.set(key, value);
       }
     }

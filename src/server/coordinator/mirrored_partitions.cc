@@ -5,7 +5,9 @@
 #include "coordinator/ingest/pipelines.h"
 #include "coordinator/lake/lake.h"
 #include "model/mirror.h"
+#include "model/mirror_guard.h"
 #include "model/mirror_report.h"
+#include "server/coordinator/submit.h"
 
 namespace strom::server {
 
@@ -24,16 +26,43 @@ bool has_released_partition(const coordinator::Pipelines& pipelines, const model
 // A purge goes on after its drop, and would take the rows of the partition's next copy from the lake.
 Status check_not_being_purged(const Home& home, const coordinator::CreatePartition& create) {
   const coordinator::TableState* table = home.coordinator->state().find_table(create.path);
-  if (table == nullptr || home.lake == nullptr) return {};
+  if (table == nullptr) return {};
   const auto partition = model::resolve_partition(create.path, table->registration.partition_keys,
                                                   create.spec, model::PartitionUse::kExisting);
-  if (!partition.ok() || !home.lake->removals().empties(table->id(), partition->name())) return {};
+  if (!partition.ok() ||
+      !table->registration.custom_properties.contains(model::purge_mark_key(partition->name())))
+    return {};
   // The worker's client would repeat a retriable error without showing it in the pipeline's status.
-  return make_error(ErrorCode::kUnknownServerError, "partition {} of {} is being purged",
-                    partition->qualified_name(), create.path);
+  return make_error(ErrorCode::kUnknownServerError,
+                    "partition {} is being purged; if that command has ended, run `{} --purge`",
+                    partition->qualified_name(), model::partition_drop_command(create.path, create.spec));
 }
 
 }  // namespace
+
+async::Task<Status> mark_partition_purge(Home& home, model::TablePath path, std::string partition,
+                                         bool begins) {
+  const auto active = home.coordinator;
+  const auto pipelines = home.pipelines;
+  const auto lake = home.lake;
+  if (active == nullptr || pipelines == nullptr || lake == nullptr) co_return no_coordinator();
+  STROM_CO_TRY(co_await pipelines->until_loaded());
+  const coordinator::TableState* table = active->state().find_table(path);
+  const std::string key = model::purge_mark_key(partition);
+  if (table == nullptr || table->registration.custom_properties.contains(key) == begins) co_return Status();
+  coordinator::AlterTable alter{.path = path};
+  if (begins) {
+    const auto mark = model::mirror_of(table->registration.properties);
+    // A mark would outlast the purge of a partition that cannot be dropped.
+    if (!mark || (table->partitions.contains(partition) &&
+                  !has_released_partition(*pipelines, *mark, path, partition)))
+      co_return Status();
+    alter.set.set(key, "true");
+  } else {
+    alter.reset.push_back(key);
+  }
+  co_return co_await lake->submit_ddl(std::move(alter), {});
+}
 
 async::Task<Result<coordinator::Event>> admit_partition_change(Home& home, coordinator::Event event) {
   const auto* create = std::get_if<coordinator::CreatePartition>(&event);

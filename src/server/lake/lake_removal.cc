@@ -5,6 +5,7 @@
 #include "rpc/proto/lake_removal.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
+#include "server/coordinator/mirrored_partitions.h"
 #include "server/lake/on_lake.h"
 
 namespace strom::server {
@@ -61,6 +62,19 @@ Task<Result<proto::LakeRemoveResponse>> handle_lake_removal(coordinator::Lake& l
   co_return response;
 }
 
+Task<Result<proto::LakeRemoveResponse>> remove_and_mark(Services& services, LakeRemoveRequest request) {
+  const auto remove = [request](coordinator::Lake& lake) { return handle_lake_removal(lake, request); };
+  proto::LakeRemoveResponse response = STROM_CO_TRY(co_await on_lake(services, remove));
+  const bool begins = request.action() == LakeRemoveRequest::CHECK;
+  if (request.has_partition() && !request.has_predicate() && (begins || response.has_rows())) {
+    const auto mark = [request, begins](Home& home) {
+      return mark_partition_purge(home, table_path(request.table_path()), request.partition(), begins);
+    };
+    STROM_CO_TRY(co_await services.home(mark));
+  }
+  co_return response;
+}
+
 // The guard would log every request of a waiting client. The predicate is left out, since it may name a
 // person.
 void audit_lake_removal(const auth::AccessControl& access, const rpc::RequestContext& context,
@@ -77,9 +91,7 @@ void serve_lake_removal(rpc::Dispatcher& dispatcher, Services& services) {
   rpc::serve<rpc::ApiKey::kLakeRemove>(
       dispatcher, [&services](const rpc::RequestContext& context, LakeRemoveRequest request) {
         audit_lake_removal(*services.facts().access, context, request);
-        return on_lake(services, [request = std::move(request)](coordinator::Lake& lake) {
-          return handle_lake_removal(lake, request);
-        });
+        return remove_and_mark(services, std::move(request));
       });
 }
 

@@ -3,7 +3,7 @@
 import datetime
 import json
 import signal
-from concurrent.futures import ThreadPoolExecutor
+import subprocess
 
 import pytest
 
@@ -16,6 +16,7 @@ from harness import poll
 from ingest_fixtures import LIMIT_S, repeating
 from lake import TierWorker, lake_options, sync
 from mirror_fixtures import MIRROR_OPTIONS, Mirror
+from server import BINARY
 from table_mirrors import KEY, Workload, create, describe, rows
 from tiering import wait_until_tiered
 
@@ -371,8 +372,8 @@ def test_a_target_with_rows_that_its_source_has_deleted_is_not_promoted(make_ser
     plain.promote("plain.kept")
 
 
-@pytest.mark.full
-def test_a_slow_purge_of_a_replaced_partition_spares_its_next_copy(make_server, tmp_path):
+@pytest.mark.parametrize("is_killed", [True, pytest.param(False, marks=pytest.mark.full)])
+def test_a_replaced_partition_is_copied_again_only_after_its_purge(make_server, tmp_path, is_killed):
     old = make_server(lake_options("iceberg", tmp_path / "old")).start()
     external = {"strom.lake.tiering": "external", "strom.lake.worker-timeout": "5min"}
     new = make_server(lake_options("iceberg", tmp_path / "new") | MIRROR_OPTIONS | external).start()
@@ -382,18 +383,27 @@ def test_a_slow_purge_of_a_replaced_partition_spares_its_next_copy(make_server, 
     mirror.sync()
     cli.strom(old, "sql", "--write", "INSERT OVERWRITE shop.t PARTITION (day = 'a') VALUES (9, 'new')")
     error = tables.stopped(mirror)["shop.t"]
-    with ThreadPoolExecutor(1) as pool, TierWorker(new, tmp_path / "worker.log") as worker:
+    command = [BINARY, *tables.remedy(error, "partition drop"), "--server", f"localhost:{new.port}"]
+    with TierWorker(new, tmp_path / "worker.log") as worker:
         sync(new, "shop.t")
         worker.process.send_signal(signal.SIGSTOP)
-        purge = pool.submit(tables.run_remedy, new, error, "partition drop")
-        try:
-            poll(lambda: "day=a" not in cli.strom(new, "partition", "list", "shop.t"), "the partition stays", LIMIT_S)
-            mirror.wait_for(lambda status: "is being purged" in str(status) or "new" in str(rows(new, "shop.t")))
-        finally:
-            worker.process.send_signal(signal.SIGCONT)
-        purge.result()
+        with subprocess.Popen(command) as purge:
+            try:
+                poll(lambda: "day=a" not in cli.strom(new, "partition", "list", "shop.t"), "the partition stays", LIMIT_S)
+                if is_killed:
+                    purge.kill()
+                    new.kill()
+                    new.start()
+                status = mirror.wait_for(lambda status: "is being purged" in str(status) or "new" in str(rows(new, "shop.t")))
+            finally:
+                worker.process.send_signal(signal.SIGCONT)
+        assert (purge.returncode != 0) == is_killed and "is being purged" in str(status)
+        if is_killed:
+            sync(new, "shop.t")
+            tables.run_remedy(new, str(status), "partition drop")
         mirror.sync()
         sync(new, "shop.t")
+    assert "strom.purging" not in str(describe(new, "shop.t"))
     assert rows(new, "shop.t", "--lake-only") == [{"id": 9, "v": "new", "day": "a"}]
 
 

@@ -83,9 +83,13 @@ def stopped(mirror):
     return {name: table["error"] for name, table in mirror.tables().items() if table["state"] == "stopped"}
 
 
+def remedy(error, command):
+    """Returns the arguments of the command that an error recommends, and that starts with these words."""
+    return shlex.split(re.search(f"`strom ({command} [^`]*)`", error).group(1))
+
+
 def run_remedy(server, error, command):
-    """Runs the command that an error recommends, and that starts with these words."""
-    cli.strom(server, *shlex.split(re.search(f"`strom ({command} [^`]*)`", error).group(1)))
+    cli.strom(server, *remedy(error, command))
 
 
 def findings(mirror, *arguments):
