@@ -29,10 +29,11 @@ struct LakeRemovalResult {
   bool log_has_rows = false;
 };
 
-// Changes nothing, and fails as remove_from_lake() would at its start: kAuthorization (every removal needs
+// Removes nothing, and fails as remove_from_lake() would at its start: kAuthorization (every removal needs
 // WRITE, a predicate READ, and all rows of a log table DROP), kLakeStorageNotConfigured if the table has no
 // lake, and kUnsupportedVersion on servers without removals. If tiering is paused, disabled, unverified,
-// without a worker or left to the Flink job, the error names the remedy.
+// without a worker or left to the Flink job, the error names the remedy. For a partition of a
+// mirror's target it also announces the purge, for whose end the pipeline then waits.
 async::Task<Status> check_lake_removal(Connection& connection, LakeRemoval removal, async::Deadline deadline);
 
 // Tiers everything that was acknowledged before the call, and rewrites the lake's files without the matching

@@ -9,7 +9,7 @@
 #include "iceberg/name_mapping.h"
 #include "lake/column_map.h"
 #include "lake/hidden_properties.h"
-#include "model/logical_type.h"
+#include "model/mirror_guard.h"
 #include "model/option_traits.h"
 
 namespace strom::iceberg {
@@ -152,7 +152,7 @@ Result<StringMap> properties_of(const model::TableDescriptor& table) {
   for (const auto* source : {&table.properties, &table.custom_properties}) {
     for (const auto& [key, value] : *source) {
       if (is_secret_property(key, value) || model::option_traits(key).describes_cluster() ||
-          model::describes_source(key))
+          model::is_pipeline_property(key))
         continue;
       properties[key.starts_with(kPrefix) ? key.substr(kPrefix.size()) : "fluss." + key] = value;
     }

@@ -1,6 +1,7 @@
 #include "model/mirror_guard.h"
 
 #include "base/crc32c.h"
+#include "model/logical_type.h"
 #include "model/mirror.h"
 #include "model/table_options.h"
 
@@ -30,6 +31,8 @@ std::string purge_mark_key(std::string_view partition) {
 }
 
 bool is_purge_mark_key(std::string_view key) { return key.starts_with(kPurgeMarkPrefix); }
+
+bool is_pipeline_property(std::string_view key) { return describes_source(key) || is_purge_mark_key(key); }
 
 std::string partition_drop_command(const TablePath& path, const PartitionSpec& spec) {
   std::string command = fmt::format("strom partition drop {}", path);

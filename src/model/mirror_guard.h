@@ -28,6 +28,9 @@ Status check_mirror_writer(const TablePath& path, const Properties& table, uint6
 // pipeline cannot create the partition again.
 std::string purge_mark_key(std::string_view partition);
 bool is_purge_mark_key(std::string_view key);
+// Whether this custom property is such a mark, or describes a pipeline's source. A lake table has no copy of
+// it.
+bool is_pipeline_property(std::string_view key);
 
 // The command that drops this partition, for an error that recommends it.
 std::string partition_drop_command(const TablePath& path, const PartitionSpec& spec);

@@ -4,7 +4,7 @@
 #include <array>
 
 #include "base/contains.h"
-#include "model/logical_type.h"
+#include "model/mirror_guard.h"
 #include "model/schema_mapping.h"
 #include "model/sequence_groups.h"
 #include "model/table_options.h"
@@ -101,7 +101,7 @@ Reason reason_for_no_effect(const TableDescriptor& table, std::string_view key) 
   if (key == "bucket.num" || key == "bucket.key" || key == "auto-increment.fields" ||
       key.starts_with("fields."))
     return idle_flink_option(table, key);
-  if (strom::contains(kStromProperties, key) || describes_source(key) ||
+  if (strom::contains(kStromProperties, key) || is_pipeline_property(key) ||
       std::ranges::any_of(kConnectorPrefixes,
                           [&](std::string_view prefix) { return key.starts_with(prefix); }))
     return std::nullopt;

@@ -6,7 +6,7 @@
 #include "columnar/batch.h"
 #include "lake/column_map.h"
 #include "lake/tiering_snapshot.h"
-#include "model/logical_type.h"
+#include "model/mirror_guard.h"
 #include "model/option_traits.h"
 #include "paimon/lake_fields.h"
 
@@ -62,7 +62,7 @@ Result<OptionMap> options_for(const model::TableDescriptor& descriptor) {
   for (const model::Properties* properties : {&descriptor.properties, &descriptor.custom_properties}) {
     for (const auto& [key, value] : *properties) {
       if (is_secret_property(key, value) || model::option_traits(key).describes_cluster() ||
-          model::describes_source(key))
+          model::is_pipeline_property(key))
         continue;
       const std::string name = key.starts_with(kPrefix) ? key.substr(kPrefix.size()) : "fluss." + key;
       if (is_one_of(name, {"bucket", "bucket-key", "path", "partition.legacy-name", "primary-key",

@@ -36,7 +36,7 @@ class ComparisonSearch {
     for (size_t i = 0; i < tokens_.size(); ++i) {
       if (is(i, "(")) {
         outer.emplace_back(clause_, is_in_extreme_);
-        is_in_extreme_ |= is(i - 1, "GREATEST LEAST");
+        is_in_extreme_ = is(i - 1, "GREATEST LEAST") || (is_in_extreme_ && !is(i - 1, "CAST_TO_TYPE"));
       }
       if (is(i, ")") && !outer.empty()) {
         std::tie(clause_, is_in_extreme_) = outer.back();

@@ -110,6 +110,7 @@ class Lake {
   async::Task<Result<RemovalProgress>> await_removal(TablePath path, RemovalKey key);
   // The worker has found no row to remove, or else the client has given up.
   Status end_removal(const TablePath& path, RemovalKey key, bool is_empty);
+  const RemovalQueue& removals() const { return removals_; }
 
   // Of all lake tables, or of one: kTableNotExist, kLakeStorageNotConfigured. Does no I/O.
   Result<LakeOverview> overview(const std::optional<TablePath>& path);

@@ -34,6 +34,12 @@ RemovalQueue::Removal* RemovalQueue::first_of(model::TableId table) {
   return found == removals_.end() ? nullptr : &*found;
 }
 
+bool RemovalQueue::empties(model::TableId table, const std::string& partition) const {
+  return std::ranges::any_of(removals_, [&](const Removal& one) {
+    return one.key.table == table && one.order->partition == partition;
+  });
+}
+
 void RemovalQueue::erase(RemovalKey key) {
   removals_.remove_if([key](const Removal& removal) { return removal.key == key; });
 }

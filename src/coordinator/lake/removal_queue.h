@@ -49,6 +49,7 @@ class RemovalQueue {
   Removal* find(RemovalKey key);
   Removal* renew(RemovalKey key, async::Instant now);
   Removal* first_of(model::TableId table);
+  bool empties(model::TableId table, const std::string& partition) const;
 
   // The client has the outcome.
   void erase(RemovalKey key);

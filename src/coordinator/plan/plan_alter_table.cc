@@ -12,7 +12,7 @@
 #include "coordinator/schema_change.h"
 #include "coordinator/validation.h"
 #include "model/lake_layout.h"
-#include "model/logical_type.h"
+#include "model/mirror_guard.h"
 #include "model/node_paths.h"
 #include "model/sequence_groups.h"
 #include "model/table_index.h"
@@ -130,10 +130,10 @@ Status alter_sequence_groups(TableState& table, const AlterTable& event) {
 }
 
 // A pipeline's stream waits for such a change, which must therefore not wait for the lake.
-bool only_describes_source(const AlterTable& event) {
-  return std::ranges::all_of(event.set, model::describes_source, &model::Properties::Entry::first) &&
+bool only_serves_pipeline(const AlterTable& event) {
+  return std::ranges::all_of(event.set, model::is_pipeline_property, &model::Properties::Entry::first) &&
          std::ranges::all_of(event.reset, [](const std::string& key) {
-           return model::describes_source(key) || key == model::kIngestReadOnlyKey;
+           return model::is_pipeline_property(key) || key == model::kIngestReadOnlyKey;
          });
 }
 
@@ -172,7 +172,7 @@ Result<Plan> alter_properties(const State& state, const Settings& settings, cons
   STROM_TRY(check_lake_locations(settings.options, previous, descriptor));
   // A limit that was lowered since must not stop a pipeline.
   STROM_TRY(validate_table(
-      descriptor, {.max_buckets = only_describes_source(event) ? INT32_MAX : settings.max_bucket_num}));
+      descriptor, {.max_buckets = only_serves_pipeline(event) ? INT32_MAX : settings.max_bucket_num}));
   const model::TableOptions options = STROM_TRY(model::TableOptions::parse(descriptor.properties));
   STROM_TRY(check_retention_column(previous.properties, descriptor.properties));
   STROM_TRY(check_options_without_catalog(table, descriptor));
@@ -184,7 +184,7 @@ Result<Plan> alter_properties(const State& state, const Settings& settings, cons
   if (new_rack || options.replication_factor != current.options.replication_factor)
     STROM_TRY(plan_resize(state, settings, altered, now, plan));
   auto ddl = STROM_TRY(required_lake_ddl(table.path, &previous, descriptor));
-  if (ddl && ddl != event.applied && !only_describes_source(event)) return Plan{.answer = *std::move(ddl)};
+  if (ddl && ddl != event.applied && !only_serves_pipeline(event)) return Plan{.answer = *std::move(ddl)};
   plan.writes.push_back(
       Operation::set(model::node_paths::table(table.path), to_buffer(altered.registration.to_json())));
   tell_table(state, altered, plan);

@@ -115,16 +115,22 @@ std::vector<model::SourceWarning> Catalog::skip_tables(std::vector<SourceTable>&
 // A database that was recreated may have the old keys with other rows, which no count of keys would show. If
 // only one table is left, its replacement is taken for an ordinary swap.
 void Catalog::stop_if_all_are_lost(const std::vector<SourceTable>& described) {
-  // These stop anyway, and their own reason has the right remedy.
-  if (!described.empty() && std::ranges::all_of(described, &SourceTable::withheld)) return;
   std::set<std::string_view> ids;
   for (const SourceTable& table : described) ids.insert(table.id);
+  std::set<SourceName> withheld;
+  for (const SourceTable& table : described) {
+    if (table.withheld) withheld.insert(table.name);
+  }
   size_t lost = 0;
+  bool all_are_withheld = true;
   for (const Table& table : tables_) {
     if (ids.contains(table.state.id)) return;
-    if (table.state.needs_history() && !table.state.gone && !table.drains_to) ++lost;
+    if (!table.state.needs_history() || table.state.gone || table.drains_to) continue;
+    ++lost;
+    all_are_withheld = all_are_withheld && withheld.contains(table.state.name);
   }
-  if (lost < (described.empty() ? 1 : 2)) return;
+  // Withheld tables stop for their own reason, and count again once one of them is released.
+  if (lost < (described.empty() ? 1 : 2) || all_are_withheld) return;
   for (Table& table : tables_) {
     if (!table.listed() || !table.state.needs_history()) continue;
     tables_.apply(

@@ -4,6 +4,7 @@
 
 #include "coordinator/ingest/pipelines.h"
 #include "coordinator/lake/lake.h"
+#include "coordinator/lake/rules.h"
 #include "model/mirror.h"
 #include "model/mirror_guard.h"
 #include "model/mirror_report.h"
@@ -26,16 +27,27 @@ bool has_released_partition(const coordinator::Pipelines& pipelines, const model
 // A purge goes on after its drop, and would take the rows of the partition's next copy from the lake.
 Status check_not_being_purged(const Home& home, const coordinator::CreatePartition& create) {
   const coordinator::TableState* table = home.coordinator->state().find_table(create.path);
-  if (table == nullptr) return {};
+  if (table == nullptr || home.lake == nullptr) return {};
   const auto partition = model::resolve_partition(create.path, table->registration.partition_keys,
                                                   create.spec, model::PartitionUse::kExisting);
-  if (!partition.ok() ||
-      !table->registration.custom_properties.contains(model::purge_mark_key(partition->name())))
-    return {};
+  if (!partition.ok()) return {};
+  const bool is_marked =
+      table->registration.custom_properties.contains(model::purge_mark_key(partition->name()));
+  if (!is_marked && !home.lake->removals().empties(table->id(), partition->name())) return {};
   // The worker's client would repeat a retriable error without showing it in the pipeline's status.
   return make_error(ErrorCode::kUnknownServerError,
-                    "partition {} is being purged; if that command has ended, run `{} --purge`",
-                    partition->qualified_name(), model::partition_drop_command(create.path, create.spec));
+                    "partition {} is being purged; if that command has ended, {}run `{} --purge`",
+                    partition->qualified_name(),
+                    coordinator::is_lake_table(*table) ? "" : "enable the table's lake, and ",
+                    model::partition_drop_command(create.path, create.spec));
+}
+
+// A mark would outlast the purge of a partition that cannot be dropped.
+bool takes_purge_mark(const coordinator::Pipelines& pipelines, const coordinator::TableState* table,
+                      const std::string& partition) {
+  const auto mark = table != nullptr ? model::mirror_of(table->registration.properties) : std::nullopt;
+  return mark && (!table->partitions.contains(partition) ||
+                  has_released_partition(pipelines, *mark, table->path, partition));
 }
 
 }  // namespace
@@ -44,24 +56,23 @@ async::Task<Status> mark_partition_purge(Home& home, model::TablePath path, std:
                                          bool begins) {
   const auto active = home.coordinator;
   const auto pipelines = home.pipelines;
-  const auto lake = home.lake;
-  if (active == nullptr || pipelines == nullptr || lake == nullptr) co_return no_coordinator();
-  STROM_CO_TRY(co_await pipelines->until_loaded());
-  const coordinator::TableState* table = active->state().find_table(path);
+  if (active == nullptr || pipelines == nullptr) co_return no_coordinator();
   const std::string key = model::purge_mark_key(partition);
-  if (table == nullptr || table->registration.custom_properties.contains(key) == begins) co_return Status();
-  coordinator::AlterTable alter{.path = path};
-  if (begins) {
-    const auto mark = model::mirror_of(table->registration.properties);
-    // A mark would outlast the purge of a partition that cannot be dropped.
-    if (!mark || (table->partitions.contains(partition) &&
-                  !has_released_partition(*pipelines, *mark, path, partition)))
-      co_return Status();
-    alter.set.set(key, "true");
-  } else {
-    alter.reset.push_back(key);
+  const auto find = [&] { return active->state().find_table(path); };
+  if (find() == nullptr) co_return Status();
+  if (begins && model::mirror_of(find()->registration.properties)) {
+    STROM_CO_TRY(co_await pipelines->until_loaded());
+    if (!takes_purge_mark(*pipelines, find(), partition)) co_return Status();
+    coordinator::AlterTable marking{.path = path};
+    marking.set.set(key, "true");
+    STROM_CO_TRY(co_await active->submit(std::move(marking)));
+    // The pipeline may have created the partition meanwhile.
+    if (takes_purge_mark(*pipelines, find(), partition)) co_return Status();
+  } else if (!find()->registration.custom_properties.contains(key)) {
+    co_return Status();
   }
-  co_return co_await lake->submit_ddl(std::move(alter), {});
+  coordinator::AlterTable reset{.path = path, .reset = {key}};
+  co_return co_await active->submit(std::move(reset));
 }
 
 async::Task<Result<coordinator::Event>> admit_partition_change(Home& home, coordinator::Event event) {

@@ -5,6 +5,7 @@
 #include "base/contains.h"
 #include "base/options_dynamic.h"
 #include "model/logical_type.h"
+#include "model/mirror_guard.h"
 #include "model/option_traits.h"
 #include "sql/sql_tokens.h"
 
@@ -49,7 +50,8 @@ std::vector<std::string> table_elements(const model::Schema& schema) {
 // The servers add these, or other clauses express them.
 bool is_derived_option(std::string_view key) {
   return model::option_traits(key).internal || key == "bucket.num" || key == "bucket.key" ||
-         key == "auto-increment.fields" || model::describes_source(key) || key == model::kIngestReadOnlyKey;
+         key == "auto-increment.fields" || model::is_pipeline_property(key) ||
+         key == model::kIngestReadOnlyKey;
 }
 
 int32_t nested_field_count(const model::DataType& type) {

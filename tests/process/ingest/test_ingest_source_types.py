@@ -170,6 +170,7 @@ def test_only_the_option_changes_the_types_of_results(mirror):
     counted = f"SELECT count(*) FROM {mirror.name}.orders o WHERE "
     assert "cast_to_type('LABEL'" in cli.run(mirror.target, "sql", counted + "o.level >= 'high'").stderr
     assert sql.values(mirror.target, counted + "level >= cast_to_type('high', level)") == [(2,)]
+    assert cli.run(mirror.target, "sql", counted + "greatest(level, cast_to_type('high', level)) = level").stderr == ""
     for condition in ("doc = '[ ]'", "doc -> 'n' > '10'", "amount = '9.54'", "country = 'US '", "country LIKE 'U_'"):
         assert "PostgreSQL port" in cli.run(mirror.target, "sql", counted + condition).stderr, condition
     harmless = "SELECT row_number() OVER (ORDER BY amount), doc, country || ', ' FROM orders"

@@ -399,6 +399,9 @@ def test_a_replaced_partition_is_copied_again_only_after_its_purge(make_server, 
                 worker.process.send_signal(signal.SIGCONT)
         assert (purge.returncode != 0) == is_killed and "is being purged" in str(status)
         if is_killed:
+            cli.strom(new, "table", "alter", "shop.t", "--set", "table.datalake.enabled=false")
+            status = mirror.wait_for(lambda status: "enable the table" in str(status))
+            cli.strom(new, "table", "alter", "shop.t", *LAKE)
             sync(new, "shop.t")
             tables.run_remedy(new, str(status), "partition drop")
         mirror.sync()
