@@ -117,26 +117,22 @@ std::vector<model::SourceWarning> Catalog::skip_tables(std::vector<SourceTable>&
 void Catalog::stop_if_all_are_lost(const std::vector<SourceTable>& described) {
   std::set<std::string_view> ids;
   for (const SourceTable& table : described) ids.insert(table.id);
-  std::set<SourceName> withheld;
-  for (const SourceTable& table : described) {
-    if (table.withheld) withheld.insert(table.name);
-  }
   size_t lost = 0;
-  bool all_are_withheld = true;
   for (const Table& table : tables_) {
     if (ids.contains(table.state.id)) return;
-    if (!table.state.needs_history() || table.state.gone || table.drains_to) continue;
-    ++lost;
-    all_are_withheld = all_are_withheld && withheld.contains(table.state.name);
+    if (table.state.needs_history() && !table.state.gone && !table.drains_to) ++lost;
   }
-  // Withheld tables stop for their own reason, and count again once one of them is released.
-  if (lost < (described.empty() ? 1 : 2) || all_are_withheld) return;
+  if (lost < (described.empty() ? 1 : 2)) return;
   for (Table& table : tables_) {
     if (!table.listed() || !table.state.needs_history()) continue;
+    // A resync alone does not release a withheld table.
+    const auto now = std::ranges::find(described, table.state.name, &SourceTable::name);
+    const std::string withheld = now != described.end() && now->withheld ? now->problem + ". Also, " : "";
     tables_.apply(
         table,
         event::Broke{
             .reason =
+                withheld +
                 "the source has lost all its tables: each was dropped or renamed, or replaced by another",
             .remedy = fmt::format("if it is the right source, run `strom ingest resync {}`, which deletes "
                                   "the rows that it lacks",
