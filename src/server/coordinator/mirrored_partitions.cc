@@ -80,8 +80,12 @@ async::Task<Result<coordinator::Event>> admit_partition_change(Home& home, coord
   auto* drop = std::get_if<coordinator::DropPartition>(&event);
   const auto active = home.coordinator;
   const auto pipelines = home.pipelines;
-  if (active != nullptr && create != nullptr && create->mirror != 0)
+  if (active != nullptr && create != nullptr && create->mirror != 0) {
+    // A coordinator queues requests while it loads the tables.
+    STROM_CO_TRY(co_await active->until_leads());
+    if (home.coordinator != active) co_return no_coordinator();
     STROM_CO_TRY(check_not_being_purged(home, *create));
+  }
   if (active == nullptr ||
       ((create == nullptr || create->mirror != 0) && (drop == nullptr || drop->mirror != 0)))
     co_return event;

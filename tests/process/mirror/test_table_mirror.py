@@ -2,6 +2,7 @@
 
 import datetime
 import json
+import re
 import signal
 import subprocess
 
@@ -372,8 +373,9 @@ def test_a_target_with_rows_that_its_source_has_deleted_is_not_promoted(make_ser
     plain.promote("plain.kept")
 
 
-@pytest.mark.parametrize("is_killed", [True, pytest.param(False, marks=pytest.mark.full)])
-def test_a_replaced_partition_is_copied_again_only_after_its_purge(make_server, tmp_path, is_killed):
+@pytest.mark.parametrize("end", ["repeated", *(pytest.param(end, marks=pytest.mark.full) for end in ("awaited", "given up"))])
+def test_a_replaced_partition_is_copied_again_only_after_its_purge(make_server, tmp_path, end):
+    is_killed = end != "awaited"
     old = make_server(lake_options("iceberg", tmp_path / "old")).start()
     external = {"strom.lake.tiering": "external", "strom.lake.worker-timeout": "5min"}
     new = make_server(lake_options("iceberg", tmp_path / "new") | MIRROR_OPTIONS | external).start()
@@ -398,7 +400,10 @@ def test_a_replaced_partition_is_copied_again_only_after_its_purge(make_server, 
             finally:
                 worker.process.send_signal(signal.SIGCONT)
         assert (purge.returncode != 0) == is_killed and "is being purged" in str(status)
-        if is_killed:
+        if end == "given up":
+            mark = re.search(r"strom\.purging\.\w+", str(describe(new, "shop.t")))[0]
+            cli.strom(new, "table", "alter", "shop.t", "--unset", mark)
+        elif is_killed:
             cli.strom(new, "table", "alter", "shop.t", "--set", "table.datalake.enabled=false")
             status = mirror.wait_for(lambda status: "enable the table" in str(status))
             cli.strom(new, "table", "alter", "shop.t", *LAKE)
@@ -407,7 +412,7 @@ def test_a_replaced_partition_is_copied_again_only_after_its_purge(make_server, 
         mirror.sync()
         sync(new, "shop.t")
     assert "strom.purging" not in str(describe(new, "shop.t"))
-    assert rows(new, "shop.t", "--lake-only") == [{"id": 9, "v": "new", "day": "a"}]
+    assert sorted(row["id"] for row in rows(new, "shop.t", "--lake-only")) == ([0, 1, 2, 9] if end == "given up" else [9])
 
 
 @pytest.mark.parametrize("mechanism", ["SCRAM-SHA-256", pytest.param("PLAIN", marks=pytest.mark.full)])
