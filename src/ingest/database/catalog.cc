@@ -125,14 +125,10 @@ void Catalog::stop_if_all_are_lost(const std::vector<SourceTable>& described) {
   if (lost < (described.empty() ? 1 : 2)) return;
   for (Table& table : tables_) {
     if (!table.listed() || !table.state.needs_history()) continue;
-    // A resync alone does not release a withheld table.
-    const auto now = std::ranges::find(described, table.state.name, &SourceTable::name);
-    const std::string withheld = now != described.end() && now->withheld ? now->problem + ". Also, " : "";
     tables_.apply(
         table,
         event::Broke{
             .reason =
-                withheld +
                 "the source has lost all its tables: each was dropped or renamed, or replaced by another",
             .remedy = fmt::format("if it is the right source, run `strom ingest resync {}`, which deletes "
                                   "the rows that it lacks",

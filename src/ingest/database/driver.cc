@@ -276,6 +276,9 @@ std::vector<model::IngestTableReport> Driver::collect() {
       row.estimated_rows =
           std::max(table.described.estimated_rows, row.pass ? row.pass->rows : state.copied_rows);
     row.error = table.error;
+    // A resync alone does not release a withheld table.
+    if (table.stage == Stage::kBroken && table.described.withheld)
+      row.error = fmt::format("{}. Also, {}", table.described.problem, table.error);
     if (table.stage == Stage::kDeferred) {
       const auto wait =
           std::chrono::ceil<std::chrono::hours>(Millis(state.lost_log_repair_ms - worker_.wall_ms()));

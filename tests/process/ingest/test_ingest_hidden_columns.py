@@ -481,3 +481,11 @@ def test_an_excluded_table_is_filled_and_then_exchanged(mirror, meanwhile):
     assert_private(mirror)
     for table in mirror.tables().values():
         expect(table["error"], "excluded table")
+    if meanwhile is frozen:
+        for name in fills:
+            mirror.execute(f"DELETE FROM {name} WHERE ssn = '{SECRET}'")
+            run_remedy(mirror, mirror.tables()[name]["error"], "--tables")
+            assert_private(mirror)
+            expect(mirror.tables()[name]["error"], "^the source has lost all its tables")
+        mirror.run("resync")
+        assert_private(mirror, *fills)
