@@ -32,14 +32,15 @@ class ComparisonSearch {
     if (!reads_column(tokens_, column)) return false;
     for (size_t i = 0; i < tokens_.size(); ++i)
       removes_duplicates_ |= is(i, "DISTINCT UNION INTERSECT EXCEPT") && !is(i + 1, "ALL FROM");
-    std::vector<std::pair<std::string_view, bool>> outer;
+    std::vector<std::tuple<std::string_view, bool, bool>> outer;
     for (size_t i = 0; i < tokens_.size(); ++i) {
       if (is(i, "(")) {
-        outer.emplace_back(clause_, is_in_extreme_);
+        outer.emplace_back(clause_, is_in_extreme_, is_in_quantifier_);
+        is_in_quantifier_ |= is_quantifier(i - 1);
         is_in_extreme_ = is(i - 1, "GREATEST LEAST") || (is_in_extreme_ && !is(i - 1, "CAST_TO_TYPE"));
       }
       if (is(i, ")") && !outer.empty()) {
-        std::tie(clause_, is_in_extreme_) = outer.back();
+        std::tie(clause_, is_in_extreme_, is_in_quantifier_) = outer.back();
         outer.pop_back();
       }
       if (is(i, "SELECT FROM WHERE ON USING HAVING QUALIFY GROUP PARTITION ORDER SET") &&
@@ -64,6 +65,7 @@ class ComparisonSearch {
   bool is_text(size_t i) const {
     return i < tokens_.size() && tokens_[i].kind == SqlToken::Kind::kString && !is(i + 1, "::");
   }
+  bool is_quantifier(size_t i) const { return is(i, "ANY SOME ALL") && is(i - 1, "= <> != < > <= >="); }
   // Whether the operand that has these tokens is ordered against another.
   bool is_ordered(size_t first, size_t last) const {
     return is(last + 1, kRanges) || is(first - 1, kRanges) ||
@@ -102,7 +104,8 @@ class ComparisonSearch {
     const bool meets_text = is_text(at + 2) || is_text(first - 2);
     if (type_.kind == kEnum)
       return type_.collation.empty() ? has_range && meets_text : has_extreme || (has_range && !meets_text);
-    if (type_.fold() != model::Fold::kNone && (is_in_extreme_ || is(at + 2, "ANY SOME ALL"))) return true;
+    if (type_.fold() != model::Fold::kNone && (is_in_extreme_ || is_in_quantifier_ || is_quantifier(at + 2)))
+      return true;
     if (type_.kind == kChar) {
       const size_t like = is(at + 1, "NOT") ? at + 2 : at + 1;
       return is(like, "LIKE ILIKE") && !(is_text(like + 1) && tokens_[like + 1].text.ends_with("%'"));
@@ -122,7 +125,8 @@ class ComparisonSearch {
   const model::LogicalType& type_;
   bool removes_duplicates_ = false;
   bool is_in_extreme_ = false;  // within the arguments of GREATEST or LEAST
-  std::string_view clause_;     // the keyword of the last one that has begun
+  bool is_in_quantifier_ = false;
+  std::string_view clause_;  // the keyword of the last one that has begun
 };
 
 }  // namespace
