@@ -42,12 +42,18 @@ Status check_not_being_purged(const Home& home, const coordinator::CreatePartiti
                     model::partition_drop_command(create.path, create.spec));
 }
 
-// A mark would outlast the purge of a partition that cannot be dropped.
-bool takes_purge_mark(const coordinator::Pipelines& pipelines, const coordinator::TableState* table,
+// Fails if the table is a mirror's target that has the partition, and the pipeline has not released it.
+Status check_released(const coordinator::Pipelines* pipelines, const coordinator::TableState* table,
                       const std::string& partition) {
   const auto mark = table != nullptr ? model::mirror_of(table->registration.properties) : std::nullopt;
-  return mark && (!table->partitions.contains(partition) ||
-                  has_released_partition(pipelines, *mark, table->path, partition));
+  if (!mark || !table->partitions.contains(partition) ||
+      (pipelines != nullptr && has_released_partition(*pipelines, *mark, table->path, partition)))
+    return {};
+  const auto resolved =
+      STROM_TRY(model::ResolvedPartition::from_name(table->registration.partition_keys, partition));
+  return in_context(Error{ErrorCode::kInvalidTable, model::mirror_refusal(table->path, *mark)},
+                    "cannot drop partition {} until the pipeline has seen the source drop it",
+                    resolved.qualified_name());
 }
 
 }  // namespace
@@ -60,19 +66,22 @@ async::Task<Status> mark_partition_purge(Home& home, model::TablePath path, std:
   const std::string key = model::purge_mark_key(partition);
   const auto find = [&] { return active->state().find_table(path); };
   if (find() == nullptr) co_return Status();
+  Status released;
   if (begins && model::mirror_of(find()->registration.properties)) {
     STROM_CO_TRY(co_await pipelines->until_loaded());
-    if (!takes_purge_mark(*pipelines, find(), partition)) co_return Status();
+    STROM_CO_TRY(check_released(pipelines.get(), find(), partition));
     coordinator::AlterTable marking{.path = path};
     marking.set.set(key, "true");
     STROM_CO_TRY(co_await active->submit(std::move(marking)));
-    // The pipeline may have created the partition meanwhile.
-    if (takes_purge_mark(*pipelines, find(), partition)) co_return Status();
+    // The pipeline may have created the partition meanwhile, and the mark must not outlast a refused purge.
+    released = check_released(pipelines.get(), find(), partition);
+    if (released.ok()) co_return released;
   } else if (!find()->registration.custom_properties.contains(key)) {
     co_return Status();
   }
   coordinator::AlterTable reset{.path = path, .reset = {key}};
-  co_return co_await active->submit(std::move(reset));
+  STROM_CO_TRY(co_await active->submit(std::move(reset)));
+  co_return released;
 }
 
 async::Task<Result<coordinator::Event>> admit_partition_change(Home& home, coordinator::Event event) {
@@ -93,16 +102,13 @@ async::Task<Result<coordinator::Event>> admit_partition_change(Home& home, coord
   const coordinator::TableState* table = active->state().find_table(path);
   const auto mark = table != nullptr ? model::mirror_of(table->registration.properties) : std::nullopt;
   if (!mark || !table->is_partitioned()) co_return event;
-  const Error refusal{ErrorCode::kInvalidTable, model::mirror_refusal(path, *mark)};
-  if (drop == nullptr) co_return refusal;
+  if (drop == nullptr) co_return Error{ErrorCode::kInvalidTable, model::mirror_refusal(path, *mark)};
   const model::ResolvedPartition partition = STROM_CO_TRY(model::resolve_partition(
       path, table->registration.partition_keys, drop->spec, model::PartitionUse::kExisting));
-  if (!table->partitions.contains(partition.name())) co_return event;
   if (pipelines != nullptr) STROM_CO_TRY(co_await pipelines->until_loaded());
-  if (pipelines == nullptr || !has_released_partition(*pipelines, *mark, path, partition.name())) {
-    co_return in_context(refusal, "cannot drop partition {} until the pipeline has seen the source drop it",
-                         partition.qualified_name());
-  }
+  table = active->state().find_table(path);
+  if (table == nullptr || !table->partitions.contains(partition.name())) co_return event;
+  STROM_CO_TRY(check_released(pipelines.get(), table, partition.name()));
   drop->mirror = mark->writer();
   co_return event;
 }

@@ -12,7 +12,8 @@ namespace strom::server {
 async::Task<Result<coordinator::Event>> admit_partition_change(Home& home, coordinator::Event event);
 
 // Stores that a purge of this partition begins, or has finished. In between, a pipeline cannot create the
-// partition, so an interrupted purge never leaves earlier rows beside a new copy. Other tables get no mark.
+// partition, so an interrupted purge never leaves earlier rows beside a new copy. It refuses a purge
+// whose drop would be refused. Other tables get no mark.
 async::Task<Status> mark_partition_purge(Home& home, model::TablePath path, std::string partition,
                                          bool begins);
 
