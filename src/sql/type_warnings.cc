@@ -65,7 +65,7 @@ class ComparisonSearch {
   bool is_text(size_t i) const {
     return i < tokens_.size() && tokens_[i].kind == SqlToken::Kind::kString && !is(i + 1, "::");
   }
-  bool is_quantifier(size_t i) const { return is(i, "ANY SOME ALL") && is(i - 1, "= <> != < > <= >="); }
+  bool is_quantifier(size_t i) const { return is(i, "ANY SOME ALL") && is(i - 1, "= == <> != < > <= >="); }
   // Whether the operand that has these tokens is ordered against another.
   bool is_ordered(size_t first, size_t last) const {
     return is(last + 1, kRanges) || is(first - 1, kRanges) ||

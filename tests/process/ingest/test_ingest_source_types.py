@@ -99,7 +99,7 @@ def test_generated_queries_in_the_dialect_of_duckdb_return_that_answer_or_warn(m
                 different.append(f"{query}\n  Strom {ours!r:.200}\n  source {theirs!r:.200}")
     assert not different, f"STROM_SEED={SEED}, {len(different)} differ\n" + "\n".join(sorted(different, key=len)[:20])
     assert equal > count * 0.6
-    for condition in ["least('ZOË', ci) = 'emile'", "ci = ANY (['ZOË'])", "'ZOË' = ANY ([ci])"] if mirror.is_postgres else []:
+    for condition in ["least('ZOË', ci) = 'emile'", "ci = ANY (['ZOË'])", "'ZOË' == ANY ([ci])"] if mirror.is_postgres else []:
         query = f"SELECT id FROM {mirror.name}.indexed WHERE {condition}"
         assert "PostgreSQL port" in cli.run(mirror.target, "sql", query).stderr, condition
 
