@@ -219,7 +219,14 @@ def test_a_restore_without_diskless_tables_fences_only_the_running_original(make
     new = make_server(storage(tmp_path, backup=False))
     restore(new)
     strom(old, "table", "drop", "t", "--purge")
-    poll(lambda: re.search("garbage=.*a newer copy|finished cleanup", old.text()), "no cleanup is tried")
+
+    def is_decided():
+        log = old.text()
+        # If the writer of the descriptors meets the fence first, the drop never reaches the cleanup.
+        is_held = "descriptors are not written yet" in log and "issue=cluster_fenced" in log
+        return is_held or re.search("garbage=.*a newer copy|finished cleanup", log)
+
+    poll(is_decided, "no cleanup is tried")
     assert segments(tmp_path)
     strom(new.start(), "table", "drop", "t", "--purge")
     poll(lambda: not segments(tmp_path), "the restored server deletes nothing")
