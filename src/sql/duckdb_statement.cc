@@ -162,6 +162,58 @@ Result<std::optional<DuckdbStatement>> checked_query(DuckdbSession& session, con
   return checked.ok() ? std::optional(*std::move(checked)) : std::nullopt;
 }
 
+// Checks the values of a statement that no query can contain, such as EXECUTE, before it exports them.
+class CheckedChunks {
+ public:
+  Status prepare(duckdb_v2_context_handle context, duckdb_v2_schema_handle columns) {
+    std::vector<duckdb_v2_logical_type_handle> types;
+    std::vector<duckdb_v2_str> names;
+    const std::vector<DuckdbField> fields = STROM_TRY(fields_of(columns));
+    for (const DuckdbField& field : fields) {
+      types.push_back(field.type);
+      names.push_back(field.name);
+    }
+    STROM_TRY(STROM_DUCKDB_CALL(arrow_exporter_create, context, types.data(), names.data(),
+                                idx_t{types.size()}, kResultBatchRows, exporter_.out()));
+    ArrowSchema exported{};
+    STROM_TRY(STROM_DUCKDB_CALL(arrow_exporter_get_schema, exporter_.get(), &exported));
+    schema_ = STROM_TRY(columnar::from_arrow(arrow::ImportSchema(&exported)));
+    return {};
+  }
+
+  Result<columnar::SchemaPtr> start(duckdb_v2_connection_handle connection, const DuckdbStatement& statement,
+                                    const std::vector<duckdb_v2_str>& names,
+                                    const std::vector<duckdb_v2_value_handle>& values) {
+    STROM_TRY(STROM_DUCKDB_CALL(statement_execute, connection, statement.get(), names.data(), values.data(),
+                                idx_t{values.size()}, running_.out()));
+    first_ = STROM_TRY(next());
+    return schema_;
+  }
+
+  Result<columnar::Batch> next() {
+    if (first_ != nullptr) return std::exchange(first_, nullptr);
+    ArrowArray array{};
+    while (array.release == nullptr && !has_ended_) {
+      auto chunk = STROM_DUCKDB_OWNER(data_chunk);
+      STROM_TRY(STROM_DUCKDB_CALL(result_fetch_chunk, running_.get(), chunk.out()));
+      duckdb_v2_data_chunk_handle rows = chunk.get();
+      has_ended_ = rows == nullptr;
+      if (!has_ended_) STROM_TRY(check_chunk(rows, static_cast<idx_t>(schema_->num_fields())));
+      STROM_TRY(STROM_DUCKDB_CALL(arrow_exporter_append, exporter_.get(), has_ended_ ? nullptr : &rows,
+                                  /*consume=*/false, /*flush=*/has_ended_));
+      STROM_TRY(STROM_DUCKDB_CALL(arrow_exporter_next_array, exporter_.get(), &array));
+    }
+    return import_batch(array, schema_);
+  }
+
+ private:
+  DuckdbOwner<duckdb_v2_arrow_exporter_handle> exporter_ = STROM_DUCKDB_OWNER(arrow_exporter);
+  DuckdbOwner<duckdb_v2_result_handle> running_ = STROM_DUCKDB_OWNER(result);
+  columnar::SchemaPtr schema_;
+  columnar::Batch first_;
+  bool has_ended_ = false;
+};
+
 }  // namespace
 
 Result<std::vector<BoundColumn>> DuckdbSession::columns(const DuckdbStatement& statement) {
@@ -251,6 +303,17 @@ Result<SqlResult> DuckdbSession::run(const DuckdbStatement& statement, std::vect
   const std::optional<DuckdbStatement> checked =
       STROM_TRY(checked_query(*this, statement, types, names, handles));
   for (const std::string& name : types) STROM_TRY(require_exportable(name, checked.has_value()));
+  if (!checked && std::ranges::any_of(types, needs_value_check)) {
+    auto chunks = std::make_unique<CheckedChunks>();
+    auto columns = STROM_DUCKDB_OWNER(schema);
+    STROM_TRY(STROM_DUCKDB_CALL(statement_bind, connection(), statement.get(), columns.out(), nullptr));
+    STROM_TRY(with_context(
+        [&](duckdb_v2_context_handle context) { return chunks->prepare(context, columns.get()); }));
+    SqlResult result{.schema = STROM_TRY(chunks->start(connection(), statement, names, handles))};
+    result.types = std::move(types);
+    result.rows = [chunks = std::move(chunks)] { return chunks->next(); };
+    return result;
+  }
   ArrowResult running =
       STROM_TRY(start_statement(connection(), checked ? *checked : statement, names, handles));
   SqlResult result = STROM_TRY(first_rows(std::move(running)));

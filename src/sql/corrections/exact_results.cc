@@ -71,10 +71,14 @@ Status check_vector(duckdb_v2_vector_handle vector, const std::vector<idx_t>& ro
   return {};
 }
 
-Status check_values(const ScalarCall& call) {
-  std::vector<idx_t> rows(call.rows);
+std::vector<idx_t> all_rows(idx_t count) {
+  std::vector<idx_t> rows(count);
   std::iota(rows.begin(), rows.end(), 0);
-  STROM_TRY(check_vector(call.arguments.front(), rows));
+  return rows;
+}
+
+Status check_values(const ScalarCall& call) {
+  STROM_TRY(check_vector(call.arguments.front(), all_rows(call.rows)));
   return STROM_DUCKDB_CALL(vector_reference, call.result, call.arguments.front());
 }
 
@@ -116,6 +120,17 @@ std::string with_value_checks(std::string_view query, const std::vector<BoundCol
   }
   if (items.empty()) items.push_back(fmt::format("{}(COLUMNS(*))", kValueCheck));
   return fmt::format("FROM ({}\n) SELECT {}", trim(query, " \t\r\n;"), fmt::join(items, ", "));
+}
+
+Status check_chunk(duckdb_v2_data_chunk_handle chunk, idx_t columns) {
+  idx_t count = 0;
+  STROM_TRY(STROM_DUCKDB_CALL(data_chunk_get_size, chunk, &count));
+  for (idx_t i = 0; i < columns; ++i) {
+    duckdb_v2_vector_handle vector = nullptr;
+    STROM_TRY(STROM_DUCKDB_CALL(data_chunk_get_vector, chunk, i, &vector));
+    STROM_TRY(check_vector(vector, all_rows(count)));
+  }
+  return {};
 }
 
 Status register_value_check(duckdb_v2_connection_handle connection) {

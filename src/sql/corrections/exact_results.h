@@ -23,6 +23,8 @@ bool needs_value_check(std::string_view type);
 // Returns a query of the same rows that fails at such a value, or for such a type. Without `columns`,
 // repeated names become distinct.
 std::string with_value_checks(std::string_view query, const std::vector<BoundColumn>& columns);
+// Fails at such a value in a chunk of a result.
+Status check_chunk(duckdb_v2_data_chunk_handle chunk, idx_t columns);
 
 Status register_value_check(duckdb_v2_connection_handle connection);
 

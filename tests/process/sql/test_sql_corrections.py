@@ -160,6 +160,23 @@ def test_a_value_that_arrow_would_change_is_an_error(server, value):
         assert "cast it to VARCHAR" in call(Api(server), "/api/v2/sql", {"sql": text}, 400), text
 
 
+@pytest.mark.parametrize(
+    "form",
+    [
+        "PREPARE p AS SELECT range AS n, [{value}] AS v FROM range($1); EXECUTE p({count})",
+        "CREATE TEMP TABLE x (n INT, v INTERVAL[]);"
+        "INSERT INTO temp.x SELECT range, [{value}] FROM range({count}) RETURNING n, v",
+    ],
+)
+def test_the_intervals_of_a_statement_that_is_not_a_query_are_exact_too(server, form):
+    for count in (0, 16384, 20_000):
+        plain = sql.values(server, f"SELECT range AS n, [to_hours(range)] AS v FROM range({count})")
+        assert sql.values(server, form.format(value="to_hours(range)", count=count)) == plain
+    for hours in (3_000_000, -640_511_948):
+        late = form.format(value=f"to_hours(if(range = 19999, {hours}, 1))", count=20_000)
+        assert "cast it to VARCHAR" in cli.failure(server, "sql", late)
+
+
 def test_the_other_values_of_those_types_keep_their_names_and_order(server):
     text = "SELECT range::UHUGEINT AS a, to_hours(range) AS a, TIMETZ '10:00:00+00', 1 + 1 FROM range(5000) ORDER BY 1 DESC -- x"
     lines = cli.strom(server, "sql", "--output", "csv", text).splitlines()
