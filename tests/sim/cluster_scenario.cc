@@ -14,6 +14,8 @@ namespace {
 
 // From the last fault on.
 constexpr Duration kInSyncWithin = 30s;
+// The coordinator hears that a fault has ended only from the poll after a successful probe.
+constexpr Duration kVerdictsWithin = 4s;
 constexpr Duration kSameWithin = 10s;
 constexpr Duration kFilesGoneWithin = 60s;
 
@@ -136,6 +138,13 @@ void ClusterScenario::recover() {
 }
 
 void ClusterScenario::bring_to_end() {
+  faults_.finish();
+  if (contains(settings_.faults, ClusterFault::kStall)) {
+    for (const Instant end = world_.now() + kVerdictsWithin; history_.ok() && world_.now() < end;) {
+      world_.run_for(100ms);
+      auditor_.look();
+    }
+  }
   recover();
   if (history_.ok()) clients_.finish();
   if (history_.ok() && store_ != nullptr) check_tiered();
