@@ -69,6 +69,8 @@ struct Promotion {
   // What the source has past the final offsets, as far as a worker has seen it and no user has accepted it.
   std::vector<ShardRange> late = {};
   ShardOffsets accepted = {};  // Late records below these offsets are no longer reported.
+  // What a table's target kept and its source did not, from the last report before the promotion.
+  std::vector<std::string> notes = {};
 
   std::string to_json() const;
   static Result<Promotion> parse_json(std::string_view text);
@@ -79,7 +81,7 @@ struct Promotion {
 struct MirrorOrders {
   int64_t version = 0;
   std::map<std::string, int64_t> requests = {};    // the number of each open request for a promotion
-  std::map<std::string, Promotion> promoted = {};  // without their late records
+  std::map<std::string, Promotion> promoted = {};  // without their late records and notes
 
   std::string to_json() const;
   static Result<MirrorOrders> parse_json(std::string_view text);

@@ -1,13 +1,11 @@
 #include "cli/ingest/pipeline_promote.h"
 
 #include <algorithm>
-#include <map>
 #include <tuple>
 
 #include <fmt/ranges.h>
 
 #include "base/display_text.h"
-#include "client/ingest.h"
 #include "client/promotion.h"
 
 namespace strom::app {
@@ -42,32 +40,13 @@ bool any_target_is(const PromotionResult& result, std::string_view state) {
                              [state](const TargetOutcome& one) { return one.state == state; });
 }
 
-// A mirrored table's notes name what its target keeps and its source does not. They end with its promotion.
-using TableNotes = std::map<std::string, std::vector<std::string>>;  // by source table
-
-void keep_notes(const model::PipelineStatus& status, const PromotionResult& later, TableNotes& notes) {
-  std::map<std::string_view, const model::IngestTableReport*> tables;
-  for (const model::IngestTableReport& table : status.report.tables) tables[table.source] = &table;
-  for (const TargetOutcome& target : later.targets) {
-    if (tables.contains(target.source) && !(target.promotion && notes.contains(target.source)))
-      notes[target.source] = tables.at(target.source)->notes;
-  }
-}
-
 // Returns the last result: one that is confirmed, or the one at which the command gives up.
-Result<PromotionResult> await_promotion(Session& session, model::PromotionRequest& request, SyncLimits limits,
-                                        TableNotes& notes) {
+Result<PromotionResult> await_promotion(Session& session, model::PromotionRequest& request,
+                                        SyncLimits limits) {
   const auto now = [&session] { return std::chrono::nanoseconds(session.runtime().clock().monotonic_ns()); };
   const auto began = now();
-  bool reads_notes = true;
   for (auto healthy = began;;) {
-    const auto read = [&](async::Deadline until) {
-      return client::pipeline_status(session.connection(), request.pipeline, until);
-    };
-    const auto status = reads_notes ? session.run(read) : model::PipelineStatus();
     PromotionResult result = STROM_TRY(ask_for_promotion(session, request));
-    reads_notes = !result.topics;
-    if (reads_notes && status.ok()) keep_notes(*status, result, notes);
     request.pipeline_id = result.pipeline_id;
     if (!any_target_is(result, promotion_state::kFailing)) healthy = now();
     const bool gives_up = any_target_is(result, promotion_state::kRefused) ||
@@ -154,10 +133,10 @@ void warn_of_promotions(const PromotionResult& result) {
             "instant, and an unfinished first copy stays incomplete.");
 }
 
-void repeat_table_notes(const PromotionResult& result, const TableNotes& notes) {
+void repeat_table_notes(const PromotionResult& result) {
   for (const TargetOutcome& target : result.targets) {
-    if (!target.promotion || !notes.contains(target.source)) continue;
-    for (const std::string& note : notes.at(target.source))
+    if (!target.promotion) continue;
+    for (const std::string& note : target.promotion->notes)
       fmt::print(stderr, "warning: {}: {}\n", printable(target.table), printable(note));
   }
 }
@@ -207,8 +186,7 @@ void withdraw_promotion(Session& session, model::PromotionRequest request, Promo
 }  // namespace
 
 Status promote_targets(Session& session, model::PromotionRequest request, SyncLimits limits, Output output) {
-  TableNotes notes;
-  PromotionResult result = STROM_TRY(await_promotion(session, request, limits, notes));
+  PromotionResult result = STROM_TRY(await_promotion(session, request, limits));
   if (!result.confirmed) withdraw_promotion(session, request, result);
   if (output == Output::kJson) {
     Json targets = Json::array();
@@ -218,8 +196,10 @@ Status promote_targets(Session& session, model::PromotionRequest request, SyncLi
     print_promotions(result, request.accept_late);
   }
   std::fflush(stdout);
-  if (!request.accept_late) warn_of_promotions(result);
-  repeat_table_notes(result, notes);
+  if (!request.accept_late) {
+    warn_of_promotions(result);
+    repeat_table_notes(result);
+  }
   if (result.confirmed) return {};
   const bool stuck =
       any_target_is(result, promotion_state::kRefused) || any_target_is(result, promotion_state::kFailing);

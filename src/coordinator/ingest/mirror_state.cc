@@ -81,7 +81,10 @@ void MirrorState::watch_groups(const std::vector<std::string>& groups) {
 
 model::SharedDocument<model::MirrorOrders> MirrorState::orders() const {
   model::MirrorOrders orders{.version = version_, .promoted = promotions_, .groups = groups_};
-  for (auto& [table, promotion] : orders.promoted) promotion.late.clear();
+  for (auto& [table, promotion] : orders.promoted) {
+    promotion.late.clear();
+    promotion.notes.clear();
+  }
   for (const auto& [table, request] : requests_) orders.requests[table] = request.number;
   model::SharedDocument<model::MirrorOrders> shared;
   shared.set(std::move(orders));

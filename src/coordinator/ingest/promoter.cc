@@ -166,7 +166,9 @@ Task<Status> Promoter::commit(Promotions promotions) {
   if (runner_.stopping())
     co_return make_error(ErrorCode::kNotCoordinatorLeader, "the pipeline is stopping; retry");
   std::vector<std::string> marked;
-  for (const auto& [table, promotion] : promotions) {
+  for (auto& [table, promotion] : promotions) {
+    const model::IngestTableReport* report = report_of(runner_.last_report(), table);
+    if (report != nullptr && !pipeline().reads_topics()) promotion.notes = report->notes;
     if (!promotion.forced || marked_table(state(), pipeline(), table) != nullptr) {
       marked.push_back(table);
       continue;

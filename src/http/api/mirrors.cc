@@ -78,7 +78,10 @@ Json promoted_targets_json(const model::PromotionResult& result) {
     targets.push_back({{"source", target.source},
                        {"table", target.table},
                        {"promotion", promotion_json(target.promotion)}});
-    if (!target.promotion || !target.promotion->forced) continue;
+    if (!target.promotion) continue;
+    for (const std::string& note : target.promotion->notes)
+      warnings.push_back(fmt::format("{}: {}", target.table, note));
+    if (!target.promotion->forced) continue;
     const std::optional<model::KnownLag>& lag = target.promotion->lag;
     warnings.push_back(fmt::format("{} was promoted by force; its last known lag is {}", target.source,
                                    lag ? fmt::format("{} records", lag->records) : "unknown"));

@@ -60,6 +60,18 @@ TEST(TableMirrorDeletedRows, CountThoseThatTheSourceHasDeletedSinceTheCopyBegan)
   EXPECT_EQ(surplus_rows({}, of_old_release, sum(13, 5)), 0);
 }
 
+TEST(TableMirrorDeletedRows, GiveAWarningWhateverTheTargetHasDeleted) {
+  const model::TableInfo table;
+  const model::DeletedRows before{5, model::Timestamp(1)};
+  for (int64_t rows = 0; rows < 6; ++rows) {
+    const model::DeletedRows in_target{rows, model::Timestamp(3)};
+    const DeletionWarning warning = compare_deletions(before, {8, model::Timestamp(2)}, in_target, table);
+    EXPECT_NE(warning.text, "") << rows;
+    EXPECT_EQ(warning.has_surplus, rows < 3) << rows;
+    EXPECT_EQ(compare_deletions(before, before, in_target, table).text, "") << rows;
+  }
+}
+
 TEST(TableMirrorHistory, NamesWhatTheSourceHasLost) {
   const BucketState state{.next = 10, .seen = 10, .loss_epoch = -1};
   EXPECT_EQ(judge_history(state, {10, 10, -1, 10}), BucketHistory::kIntact);

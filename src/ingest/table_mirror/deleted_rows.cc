@@ -44,12 +44,21 @@ int64_t surplus_rows(const DeletedRows& before, const DeletedRows& source, const
   return std::max<int64_t>(since - target.rows, 0);
 }
 
-std::string describe_surplus(int64_t rows, const model::TableInfo& target) {
-  if (rows == 0) return "";
-  return fmt::format(
-      "the target may keep rows that were deleted from the source's lake, {} in all; {}repeat each DELETE on "
-      "{}, with WHERE and PURGE",
-      rows, target.options.lake_enabled ? "" : "give it a lake, and ", target.path);
+DeletionWarning compare_deletions(const DeletedRows& before, const DeletedRows& source,
+                                  const DeletedRows& in_target, const model::TableInfo& target) {
+  if (const int64_t rows = surplus_rows(before, source, in_target); rows > 0) {
+    return {fmt::format("the target may keep rows that were deleted from the source's lake, {} in all; "
+                        "{}repeat each DELETE on {}, with WHERE and PURGE",
+                        rows, target.options.lake_enabled ? "" : "give it a lake, and ", target.path),
+            true};
+  }
+  const int64_t rows = surplus_rows(before, source, {});
+  if (rows == 0) return {};
+  return {
+      fmt::format("rows were deleted from the source's lake, {} in all, and at least as many from the "
+                  "target's, but Strom cannot tell whether they are the same; check that no mirrored row "
+                  "of {} meets the condition of one of the source's DELETEs",
+                  rows, target.path)};
 }
 
 }  // namespace strom::ingest::table_mirror

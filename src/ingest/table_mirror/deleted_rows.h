@@ -23,7 +23,13 @@ async::Task<Result<bool>> may_log_deleted_rows(SourceCluster& source,
 // Returns how many more rows the source has deleted than the target. The target has none of `before`.
 int64_t surplus_rows(const model::DeletedRows& before, const model::DeletedRows& source,
                      const model::DeletedRows& target);
-// Returns a warning with its remedy, or an empty string for no rows.
-std::string describe_surplus(int64_t rows, const model::TableInfo& target);
+
+struct DeletionWarning {
+  std::string text;  // It has the remedy, and is empty if the source has deleted no rows since `before`.
+  bool has_surplus = false;
+};
+// Equal counts do not prove equal rows, so they get a warning too.
+DeletionWarning compare_deletions(const model::DeletedRows& before, const model::DeletedRows& source,
+                                  const model::DeletedRows& in_target, const model::TableInfo& target);
 
 }  // namespace strom::ingest::table_mirror

@@ -152,6 +152,7 @@ Task<Status> Feed::tend() {
     STROM_CO_TRY(co_await verify_history());
     STROM_CO_TRY(co_await table_.store());
     table_.gate.settled(topic_mirror::gate_time(worker_));
+    session.next_deletion_count = table_.now();  // Any later survey may prepare the promotion.
   }
   co_return Status();
 }
@@ -287,7 +288,7 @@ Task<Status> Feed::begin_resync(const model::TableInfo& source,
   table_.state = {.target = table_.state.target,
                   .resync = worker_.pipeline().resync_revision(table_.state.target)};
   released_.clear();
-  deleted_rows_.clear();
+  deletions_ = {};
   arrived_ms_ = worker_.wall_ms();
   co_return co_await table_.store();
 }

@@ -5,6 +5,7 @@
 //     feed_report.cc   the status
 #pragma once
 
+#include "ingest/table_mirror/deleted_rows.h"
 #include "ingest/table_mirror/row_copy.h"
 #include "ingest/table_mirror/target_table.h"
 
@@ -64,7 +65,7 @@ class Feed final : public Target {
   bool abandoned_ = false;
   bool gone_ = false;
   std::vector<std::string> released_;
-  std::string deleted_rows_;  // It warns of those that the target may keep, or is empty.
+  DeletionWarning deletions_;
   std::optional<std::map<std::string, int64_t>> promoted_offsets_;  // by model::shard_name()
   int64_t synced_ = 0;  // The target has all that its source had at this sync.
   int64_t tried_ = 0;   // The last session began after the request of this sync.

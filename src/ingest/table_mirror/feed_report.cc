@@ -36,10 +36,10 @@ void Feed::report_ends(Millis asked) {
                              .mirrored = bucket.acknowledged});
     }
   }
-  if (!deleted_rows_.empty() && !accepts_deleted_rows(worker_.pipeline())) {
+  if (deletions_.has_surplus && !accepts_deleted_rows(worker_.pipeline())) {
     ends.refusal = fmt::format(
         "{}. If the target never had them, or may keep them, run `strom ingest alter {} --with-deleted-rows`",
-        deleted_rows_, worker_.pipeline().name);
+        deletions_.text, worker_.pipeline().name);
   }
   table_.gate.take_ends(std::move(ends), topic_mirror::gate_time(worker_));
 }
@@ -75,7 +75,7 @@ TargetStatus Feed::status() const {
     report.notes.push_back(fmt::format("the source has dropped partitions that the target keeps: {}",
                                        text::abridged_list(released_)));
   }
-  if (!deleted_rows_.empty() && !table_.gate.promoted()) report.notes.push_back(deleted_rows_);
+  if (!deletions_.text.empty() && !table_.gate.promoted()) report.notes.push_back(deletions_.text);
   if (target_.lacks_lake() && !table_.gate.promoted()) {
     report.notes.push_back(
         fmt::format("the source has a lake; `strom table alter {} --set {}=true` gives the target one",

@@ -144,7 +144,7 @@ Task<Status> Feed::count_deleted_rows(const model::TableInfo& target) {
   model::DeletedRows in_target;
   if (in_source.rows > 0)
     in_target = STROM_CO_TRY(co_await read_deleted_rows(worker_.connection(), target, worker_.deadline()));
-  deleted_rows_ = describe_surplus(surplus_rows(table_.state.deleted, in_source, in_target), target);
+  deletions_ = compare_deletions(table_.state.deleted, in_source, in_target, target);
   table_.session->next_deletion_count = table_.now() + kDeletionCountInterval;
   co_return Status();
 }

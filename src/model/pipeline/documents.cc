@@ -102,6 +102,7 @@ void members(Is<Promotion> auto& value, auto visit) {
   visit_if_set(visit, "lag", value.lag);
   visit("late", value.late);
   visit_if_set(visit, "accepted", value.accepted);
+  visit_if_set(visit, "notes", value.notes);
 }
 
 void members(Is<MirrorOrders> auto& value, auto visit) {

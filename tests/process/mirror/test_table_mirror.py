@@ -14,6 +14,7 @@ import table_mirrors as tables
 from certificates import Authority
 from cluster import SAFE
 from harness import poll
+from http_api import Api
 from ingest_fixtures import LIMIT_S, repeating
 from lake import TierWorker, lake_options, sync
 from mirror_fixtures import MIRROR_OPTIONS, Mirror
@@ -327,12 +328,13 @@ def test_a_dry_run_names_expired_rows_that_the_lake_keeps_and_deleted_ones_that_
 @pytest.mark.parametrize("lake_format", ["iceberg", pytest.param("paimon", marks=pytest.mark.full)])
 def test_a_target_with_rows_that_its_source_has_deleted_is_not_promoted(make_server, tmp_path, lake_format):
     old = make_server(lake_options(lake_format, tmp_path / "old")).start()
-    new = make_server(lake_options(lake_format, tmp_path / "new") | MIRROR_OPTIONS).start()
+    http = {"strom.http.listen": "localhost:0", "strom.http.writes": "true"}
+    new = make_server(lake_options(lake_format, tmp_path / "new") | MIRROR_OPTIONS | http).start()
 
     def sql(server, statement):
         cli.strom(server, "sql", "--write", statement)
 
-    for table in ("shop.t", "shop.kept", "shop.days"):
+    for table in ("shop.t", "shop.kept", "shop.days", "shop.other"):
         keys = "day,id" if table == "shop.days" else "day"
         create(old, table, "--partition-by", keys, *LAKE, columns="id INT, v STRING, day STRING")
         cli.write(old, "append", table, numbered(0, 4, day="a") + numbered(4, 6, day="b"))
@@ -363,6 +365,16 @@ def test_a_target_with_rows_that_its_source_has_deleted_is_not_promoted(make_ser
     sql(new, "DELETE FROM shop.t WHERE id = 1 PURGE")
     mirror.promote("shop.t")
     assert rows(new, "shop.t", "--lake-only") == rows(old, "shop.t", "--lake-only") != []
+    # A different DELETE of as many rows cannot be told from the same one.
+    sql(old, "DELETE FROM shop.other WHERE id = 2")
+    sql(new, "DELETE FROM shop.other WHERE id = 3 PURGE")
+    done = cli.run(new, "ingest", "promote", "move", "shop.other", "--max-wait", f"{LIMIT_S}s")
+    assert done.returncode == 0 and "warning: shop.other: rows were deleted from the source's lake, 1 in all" in done.stderr
+    assert "check that no mirrored row of shop.other meets the condition" in done.stderr
+    [warning] = Api(new).change("POST", "pipelines/move/promote", {"targets": ["shop.other"]})["warnings"]
+    assert done.stderr == f"warning: {warning}\n"
+    sql(new, "DELETE FROM shop.other WHERE id = 2 PURGE")
+    assert sorted(row["id"] for row in rows(new, "shop.other", "--lake-only")) == [0, 1, 4, 5]
     assert "`strom ingest alter move --with-deleted-rows`" in mirror.failure("promote", "shop.kept")
     mirror.run("alter", "--with-deleted-rows")
     done = cli.run(new, "ingest", "promote", "move", "shop.kept", "--max-wait", f"{LIMIT_S}s")
