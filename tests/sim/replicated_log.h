@@ -19,9 +19,7 @@ namespace strom::sim {
 
 class ReplicatedLog {
  public:
-  // With `partition`, the bucket is in the partition of that name.
-  explicit ReplicatedLog(uint64_t seed, ServerSettings settings = {.shards = 2},
-                         const std::optional<std::string>& partition = std::nullopt);
+  explicit ReplicatedLog(uint64_t seed, ServerSettings settings = {.shards = 2});
   ~ReplicatedLog();
 
   async::SimWorld& world() { return world_; }

@@ -26,9 +26,7 @@ Error StaleWrites::error_for(const Write& write, Error error, const MetadataCach
                        (error.code == ErrorCode::kUnknownTableOrBucket &&
                         metadata.is_superseded(bucket.table, *bucket.partition));
   if (!dropped) return error;
-  // A partition that has come back would take a resent batch of any sequence for a duplicate.
-  if (could_lose_rows(write) ||
-      (write.writer != model::kNoWriter && metadata.was_displaced(bucket.table, *bucket.partition))) {
+  if (could_lose_rows(write)) {
     return make_error(ErrorCode::kPartitionNotExists,
                       "the partition of bucket {} was dropped; if it was recreated, open a new connection",
                       bucket);
