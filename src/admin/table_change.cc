@@ -5,6 +5,7 @@
 #include <fmt/ranges.h>
 
 #include "admin/property_hints.h"
+#include "admin/replacement_notices.h"
 #include "model/lake_layout.h"
 #include "model/lake_warnings.h"
 #include "model/schema_mapping.h"
@@ -19,7 +20,8 @@ class AlterSteps {
  public:
   AlterSteps(client::Connection& connection, model::TablePath path, TableChange change,
              std::vector<std::string>& warnings, async::Deadline deadline)
-      : admin_(connection),
+      : connection_(connection),
+        admin_(connection),
         path_(std::move(path)),
         change_(std::move(change)),
         warnings_(warnings),
@@ -82,7 +84,9 @@ class AlterSteps {
 
   Task<Status> alter_properties() {
     if (change_.properties.empty()) co_return Status();
-    STROM_CO_TRY(co_await admin_.alter_table(path_, change_.properties, deadline_));
+    const auto removed =
+        STROM_CO_TRY(co_await client::alter_options(connection_, path_, change_.properties, deadline_));
+    if (removed) warnings_.push_back(replacement_notice(*removed));
     applied_.emplace_back("the properties");
     const auto table = co_await admin_.table(path_, deadline_);
     if (!table.ok()) co_return Status();
@@ -116,6 +120,7 @@ class AlterSteps {
     }
   }
 
+  client::Connection& connection_;
   client::Admin admin_;
   const model::TablePath path_;
   const TableChange change_;

@@ -563,13 +563,12 @@ STROM_OPTION(kBackupCopyHoldTimeout, "strom.backup.copy.hold-timeout", Duration,
              "Time after which remote files are deleted again if a running copy stops responding.")
 
 // Dropped tables.
-STROM_OPTION(
-    kDropKeepTime, "strom.drop.keep-time", Duration, "1 d", kCoordinator, at_least(0),
-    "Time for which a table that was dropped with the command line, SQL or HTTP can be undropped; 0s "
-    "deletes its data at once.")
-STROM_OPTION(
-    kDropKeepAll, "strom.drop.keep-all", bool, "false", kCoordinator, {},
-    "Whether tables and topics that Fluss and Kafka clients drop are also kept for strom.drop.keep-time.")
+STROM_OPTION(kDropKeepTime, "strom.drop.keep-time", Duration, "1 d", kCoordinator, at_least(0),
+             "Time for which a table or partition that was dropped with the command line, SQL or HTTP can be "
+             "brought back; 0s deletes its data at once.")
+STROM_OPTION(kDropKeepAll, "strom.drop.keep-all", bool, "false", kCoordinator, {},
+             "Whether tables, partitions and topics that Fluss and Kafka clients drop are also kept for "
+             "strom.drop.keep-time.")
 
 // Diskless tables.
 STROM_OPTION(

@@ -11,14 +11,6 @@ using rpc::ApiKey;
 
 namespace {
 
-void set_spec(proto::PbPartitionSpec* to, const model::PartitionSpec& from) {
-  for (const auto& [key, value] : from.entries) {
-    auto* entry = to->add_partition_key_values();
-    entry->set_key(key);
-    entry->set_value(value);
-  }
-}
-
 PartitionInfo info_of(const proto::PbPartitionInfo& from) {
   PartitionInfo info{model::PartitionId(from.partition_id()), {}};
   for (const auto& entry : from.partition_spec().partition_key_values()) {

@@ -45,6 +45,16 @@ void set_path(Path* to, const model::TablePath& from) {
   to->set_table_name(from.table);
 }
 
+// Of a PbPartitionSpec.
+template <class Spec>
+void set_spec(Spec* to, const model::PartitionSpec& from) {
+  for (const auto& [key, value] : from.entries) {
+    auto* entry = to->add_partition_key_values();
+    entry->set_key(key);
+    entry->set_value(value);
+  }
+}
+
 // Of a request with config_changes.
 template <class Request>
 void add_changes(Request& request, const std::vector<PropertyChange>& changes) {

@@ -150,6 +150,17 @@ Task<Status> LogScanner::add_source(model::PhysicalTablePath path, Position from
     bucket.next = resumed->second;
     bucket.from_earliest = false;
   }
+  // An undo may have brought the partition back. The scan then continues where it was.
+  for (const auto& earlier : sources_) {
+    if (!earlier->gone || earlier->path != path) continue;
+    for (size_t i = 0; i < std::min(earlier->buckets.size(), source->buckets.size()); ++i) {
+      const Bucket& read = *earlier->buckets[i];
+      Bucket& bucket = *source->buckets[i];
+      if (read.key != bucket.key || read.from_earliest) continue;
+      bucket.next = std::min(read.next, ends[static_cast<size_t>(bucket.key.bucket.value)]);
+      bucket.from_earliest = false;
+    }
+  }
   source->bucket_count = source->placement->bucket_count();
   adopt(std::move(source));
   co_return Status();

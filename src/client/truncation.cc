@@ -2,6 +2,7 @@
 
 #include "client/call.h"
 #include "client/lake.h"
+#include "client/replacements.h"
 #include "client/table_offsets.h"
 #include "rpc/proto/table.pb.h"
 #include "rpc/proto/truncate_log.pb.h"
@@ -161,8 +162,7 @@ Task<Result<PartitionPurge>> purge_partition(Connection& connection, model::Tabl
   const LakeRemoval removal{.table = table, .partition = partition.name()};
   const Deadline soon = deadline.earlier(connection.loop().now() + 2 * connection.options().request_timeout);
   if (table.options.lake_enabled) STROM_CO_TRY(co_await check_lake_removal(connection, removal, soon));
-  Admin admin(connection);
-  const Status dropped = co_await admin.drop_partition(table.path, spec, IfMissing::kFail, soon);
+  const auto dropped = co_await drop_partition(connection, table.path, spec, {.purge = true}, soon);
   if (!dropped.ok() && dropped.code() != ErrorCode::kPartitionNotExists) co_return dropped.error();
   PartitionPurge purge{.dropped = dropped.ok()};
   if (!table.options.lake_enabled) co_return purge;

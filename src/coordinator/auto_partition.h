@@ -3,6 +3,8 @@
 // Upstream counterpart: coordinator/AutoPartitionManager.
 #pragma once
 
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "coordinator/event.h"
@@ -15,5 +17,16 @@ namespace strom::coordinator {
 std::vector<Event> auto_partition_events(const TableState& table, Timestamp now, int32_t max_partitions);
 // The same for all tables.
 std::vector<Event> auto_partition_events(const State& state, Timestamp now, int32_t max_partitions);
+
+inline bool is_auto_partition_option(std::string_view key) {
+  return key.starts_with("table.auto-partition.");
+}
+// Returns the names of the partitions that are past retention if the table has these properties. Invalid
+// properties expire none.
+std::vector<std::string> expired_partitions(const TableState& table, const model::Properties& properties,
+                                            Timestamp now);
+// Returns those of them that the table's own properties retain.
+std::vector<std::string> newly_expired_partitions(const TableState& table,
+                                                  const model::Properties& properties, Timestamp now);
 
 }  // namespace strom::coordinator

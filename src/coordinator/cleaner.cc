@@ -5,7 +5,7 @@
 #include "async/join.h"
 #include "base/logging.h"
 #include "coordinator/discard_marker.h"
-#include "coordinator/dropped/plan.h"
+#include "coordinator/replace/plan.h"
 #include "model/kv_snapshot.h"
 
 namespace strom::coordinator {
@@ -102,7 +102,7 @@ bool Cleaner::is_due(const std::string& name, const model::Garbage& garbage) con
   auto failure = failures_.find(name);
   if (failure != failures_.end() && loop_.now() < failure->second.again_at) return false;
   if (const auto* snapshot = std::get_if<model::SnapshotGarbage>(&garbage))
-    return !is_kept(coordinator_.state(), snapshot->bucket.table) &&
+    return !is_kept(coordinator_.state(), snapshot->bucket) &&
            !is_set_aside(coordinator_.state(), *snapshot, clock_);
   const auto* table = std::get_if<model::TableGarbage>(&garbage);
   if (table == nullptr) return true;
@@ -233,9 +233,8 @@ Task<Result<std::set<std::string>>> Cleaner::shared_files_in_use(TableBucket buc
   std::vector<std::string> documents;
   if (const auto place = coordinator_.state().find_bucket(bucket)) {
     for (const auto& snapshot : place->bucket->snapshots) documents.push_back(snapshot.metadata_path);
-  } else if (is_kept(coordinator_.state(), bucket.table)) {
-    co_return make_error(ErrorCode::kTableNotExist, "the table of bucket {} was dropped, but is kept",
-                         bucket);
+  } else if (is_kept(coordinator_.state(), bucket)) {
+    co_return make_error(ErrorCode::kTableNotExist, "bucket {} was dropped, but is kept", bucket);
   }
   std::vector<std::string> set_aside;
   const auto& garbage = coordinator_.state().garbage;

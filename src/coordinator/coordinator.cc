@@ -54,7 +54,8 @@ bool is_routine(const Event& event) {
 bool asks_for_metadata(const Event& event) {
   return is_one_of<CreateDatabase, AlterDatabase, DropDatabase, CreateTable, AlterTable, DropTable,
                    CreatePartition, DropPartition, AlterClusterConfigs, DeleteRecords, AttachSpans,
-                   UndropTable, ChangeDropped, ReserveTable, AttachTable, CreateView, DropView>(event);
+                   UndropTable, ChangeDropped, ReserveTable, AttachTable, CreateView, DropView,
+                   ReleaseReplacements>(event);
 }
 
 // A leader that has not heard of a new layout would apply projections to the wrong columns.
@@ -356,8 +357,9 @@ Task<void> Coordinator::handle(std::shared_ptr<Pending> pending) {
 }
 
 Task<Status> Coordinator::commit_plan(Plan& made) {
-  STROM_CO_TRY(co_await (made.removes_in_steps ? remove_in_steps(std::move(made.writes))
-                                               : commit(std::move(made.writes), made.in_parts)));
+  STROM_CO_TRY(co_await (made.removes_in_steps
+                             ? remove_in_steps(std::move(made.writes))
+                             : commit(std::move(made.writes), made.in_parts, made.preparations)));
   const auto table =
       made.removals.size() == 1 ? node_paths::parse_table(made.removals[0].path) : std::nullopt;
   if (table) co_return co_await remove_table_nodes(*table);
@@ -383,14 +385,15 @@ Task<Status> Coordinator::remove_table_nodes(TablePath path) {
   co_return co_await remove_in_steps(std::move(tree));
 }
 
-Task<Status> Coordinator::commit(std::vector<Operation> writes, bool in_parts) {
+Task<Status> Coordinator::commit(std::vector<Operation> writes, bool in_parts, size_t preparations) {
   std::vector<Operation> part;
   size_t bytes = 0;
   Status committed;
   bool began = false;
   for (Operation& write : writes) {
     const size_t more = write.path.size() + write.data.size();
-    if (in_parts && !part.empty() && bytes + more > kMaxCommitBytes) {
+    if (in_parts && !part.empty() &&
+        (bytes + more > kMaxCommitBytes || &write == writes.data() + preparations)) {
       committed = co_await commit_at_once(std::exchange(part, {}));
       if (!committed.ok()) break;
       began = true;
@@ -420,8 +423,8 @@ Task<Status> Coordinator::remove_abandoned_tables() {
     log_info("coordinator", "removing nodes of an interrupted create or drop table={}", path);
     STROM_CO_TRY(co_await remove_table_nodes(path));
   }
-  for (const TableId id : std::exchange(state_.abandoned_entries, {}))
-    writes.push_back(Operation::remove_tree(node_paths::dropped_entry(id)));
+  for (std::string& path : std::exchange(state_.abandoned_entries, {}))
+    writes.push_back(Operation::remove_tree(std::move(path)));
   co_return co_await remove_in_steps(std::move(writes));
 }
 

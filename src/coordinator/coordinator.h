@@ -133,7 +133,8 @@ class Coordinator {
   // A table that was created or altered gets its partitions at once.
   void queue_auto_partitions(const Event& event);
   async::Task<void> handle(std::shared_ptr<Pending> pending);
-  async::Task<Status> commit(std::vector<metastore::Operation> writes, bool in_parts);
+  async::Task<Status> commit(std::vector<metastore::Operation> writes, bool in_parts,
+                             size_t preparations = 0);
   async::Task<Status> commit_plan(Plan& made);
   async::Task<Status> remove_table_nodes(TablePath path);
   async::Task<Status> remove_in_steps(std::vector<metastore::Operation> writes);

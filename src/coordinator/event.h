@@ -75,6 +75,29 @@ struct MarkChange {
   std::string to;
   std::map<std::string, std::string> nodes = {};  // written in the same commit, by path
 };
+// The data of metadata nodes, by path.
+using NodeData = std::map<std::string, std::string, std::less<>>;
+// How a dropped table is kept. See model::DroppedTable.
+struct KeepDropped {
+  Timestamp dropped = {};
+  Timestamp expires = {};
+  Timestamp protected_until = model::kNoTimestamp;  // If it is set, the drop fails rather than be incomplete.
+  int64_t local_bytes = -1;
+  int64_t remote_bytes = -1;
+  int64_t rows = -1;
+  PartitionSeal seal = {};  // of a diskless table
+  NodeData nodes = {};      // The Coordinator sets its schemas and counters, relative to the table's node.
+};
+// How the rows that a statement removes are kept. See model::Replacement.
+struct KeepReplaced {
+  ReplacementId id;  // No record has had it.
+  KeepDropped how;
+};
+struct Undo {
+  ReplacementId id;
+  KeepReplaced keep;  // for the undo's own record
+  bool accept_loss = false;
+};
 // Properties and columns can't be changed in one request.
 struct AlterTable {
   TablePath path;
@@ -88,23 +111,8 @@ struct AlterTable {
   std::optional<MarkChange> mark = std::nullopt;  // excludes all other changes
   bool enforces_ttl = false;                      // True turns it on; see model::TableRegistration.
   bool purges = false;  // This raises TableRegistration::purged, and excludes all other changes.
-};
-// The leaders of these epochs have their whole logs in the lake or the remote log, and reject writes.
-struct PartitionSeal {
-  std::map<TableBucket, LeaderEpoch> leaders = {};
-  Timestamp valid_until = {};
-};
-// The data of metadata nodes, by path.
-using NodeData = std::map<std::string, std::string, std::less<>>;
-// How a dropped table is kept. See model::DroppedTable.
-struct KeepDropped {
-  Timestamp dropped = {};
-  Timestamp expires = {};
-  Timestamp protected_until = model::kNoTimestamp;  // If it is set, the drop fails rather than be incomplete.
-  int64_t local_bytes = -1;
-  int64_t remote_bytes = -1;
-  PartitionSeal seal = {};  // of a diskless table
-  NodeData nodes = {};      // The Coordinator sets its schemas and counters, relative to the table's node.
+  std::optional<KeepReplaced> keep = std::nullopt;  // for the partitions that the new options expire
+  std::optional<Undo> undo = std::nullopt;          // `set` and `reset` are then those of its record.
 };
 struct DropTable {
   TablePath path;
@@ -162,6 +170,13 @@ struct DropPartition {
   uint64_t mirror = 0;  // as in AlterTable
   // If it is set, a partition with another ID counts as missing.
   std::optional<PartitionId> id = std::nullopt;
+  std::optional<KeepReplaced> keep = std::nullopt;
+};
+// Deletes what the table's replacements keep.
+struct ReleaseReplacements {
+  TableId table;
+  std::optional<ReplacementId> id = std::nullopt;       // only this one
+  std::optional<std::string> partition = std::nullopt;  // only the partitions of this name
 };
 // Options of all servers, changed one after the other. Which may be: base/options_dynamic.h.
 struct AlterClusterConfigs {
@@ -346,7 +361,8 @@ using Event =
                  RegisterProducer, DropProducer, GarbageDeleted, ServersChanged, StartRebalance,
                  CancelRebalance, ContinueRebalance, TagServers, StopServer, CrashVerdict, MoveLeaders,
                  ReplicasFailed, RetryReplicas, ReplicasStopped, DeleteRecords, AttachSpans, ReturnBuckets,
-                 StallVerdicts, UndropTable, ChangeDropped, ReserveTable, AttachTable, CreateView, DropView>;
+                 StallVerdicts, UndropTable, ChangeDropped, ReserveTable, AttachTable, CreateView, DropView,
+                 ReleaseReplacements>;
 
 // What an event that has an `Answer` is answered with, besides that it took place.
 using Answer =

@@ -21,6 +21,13 @@ void PendingLeaders::note(const State& before, const Plan& plan) {
       each_bucket_of(kept->dropped.table,
                      [this](const TableBucket& bucket, const auto&) { epochs_.erase(bucket); });
     }
+    if (const auto* kept = std::get_if<PutReplacement>(&change)) {
+      const TableId table = kept->replacement.record.table;
+      for (const auto& [name, partition] : kept->replacement.partitions) {
+        for (const auto& [id, bucket] : partition.buckets)
+          epochs_.erase({table, partition.registration.partition_id, id});
+      }
+    }
     const auto* dropped = std::get_if<PutDeletion>(&change);
     if (dropped == nullptr) continue;
     for (const auto& [bucket, server] : dropped->deletion.remaining) epochs_.erase(bucket);

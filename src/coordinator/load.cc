@@ -56,6 +56,10 @@ Task<Status> load_partition_deletions(Metastore& store, async::EventLoop& loop, 
     for (const auto& [name, partition] : dropped.table.partitions)
       kept.insert(partition.registration.partition_id);
   }
+  for (const auto& [id, replacement] : state.replacements) {
+    for (const auto& [name, partition] : replacement.partitions)
+      kept.insert(partition.registration.partition_id);
+  }
   std::vector<PartitionId> gone;
   std::vector<std::string> paths;
   for (int64_t number :
@@ -157,6 +161,10 @@ Task<Result<State>> load_state(Metastore& store, fs::FileSystem& files, async::E
   STROM_CO_TRY(co_await load_tables(store, loop, state));
   STROM_CO_TRY(co_await load_views(store, loop, state));
   STROM_CO_TRY(co_await load_dropped_tables(store, loop, state));
+  const int64_t next =
+      STROM_CO_TRY(co_await read_counter(store, std::string(node_paths::kReplacementCounter)));
+  state.next_replacement_id = std::max(next, state.next_replacement_id);
+  STROM_CO_TRY(co_await load_replacements(store, loop, state));
   STROM_CO_TRY(co_await load_table_deletions(store, loop, state));
   STROM_CO_TRY(co_await load_partition_deletions(store, loop, state));
   STROM_CO_TRY(co_await load_remote(store, files, loop, state));

@@ -19,6 +19,8 @@ async::Task<Result<State>> load_state(metastore::Metastore& store, fs::FileSyste
 async::Task<Status> load_tables(metastore::Metastore& store, async::EventLoop& loop, State& state);
 // Its part about dropped tables, which follows that one.
 async::Task<Status> load_dropped_tables(metastore::Metastore& store, async::EventLoop& loop, State& state);
+// Its part about replacements, which follows both.
+async::Task<Status> load_replacements(metastore::Metastore& store, async::EventLoop& loop, State& state);
 
 // The committed snapshots of a bucket of a primary-key table, newest first.
 async::Task<Result<std::vector<model::KvSnapshotNode>>> read_kv_snapshots(metastore::Metastore& store,

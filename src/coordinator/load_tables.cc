@@ -155,7 +155,61 @@ bool lacks_assignment(const TableState& table) {
   return std::ranges::any_of(table.partitions, [](const auto& one) { return one.second.buckets.empty(); });
 }
 
+// After an interrupted undo or a restore, a record may name a partition that its table has.
+bool is_attached(const State& state, const PartitionState& partition) {
+  const model::PartitionRegistration& ids = partition.registration;
+  const auto dropped = state.dropped.find(ids.table_id);
+  const TableState* table =
+      dropped != state.dropped.end() ? &dropped->second.table : state.find_table(ids.table_id);
+  return table != nullptr && table->partitions.contains(partition.name) &&
+         table->partitions.at(partition.name).registration.partition_id == ids.partition_id;
+}
+
+Task<Status> load_replacement(Metastore& store, async::EventLoop& loop, State& state, ReplacementId id) {
+  const std::string root = node_paths::replacement(id);
+  const auto text = STROM_CO_TRY(co_await read_node(store, root));
+  if (text.empty()) {
+    state.abandoned_entries.push_back(root);
+    co_return Status();
+  }
+  ReplacementState replacement{STROM_CO_TRY(model::Replacement::parse_json(text))};
+  const model::Replacement& record = replacement.record;
+  if (record.id != id) co_return make_error(ErrorCode::kUnknownServerError, "{} is corrupt", root);
+  std::vector<PartitionState*> partitions;
+  for (const std::string& name : STROM_CO_TRY(co_await store.children(root + "/partitions"))) {
+    partitions.push_back(&replacement.partitions[name]);
+    partitions.back()->name = name;
+  }
+  const auto load = [&](PartitionState* partition) { return load_partition(store, root, partition); };
+  STROM_CO_TRY(co_await load_each(loop, std::move(partitions), load));
+  std::erase_if(replacement.partitions, [&](const auto& kept) {
+    if (!is_attached(state, kept.second)) return false;
+    state.abandoned_entries.push_back(node_paths::kept_partition(id, kept.first));
+    return true;
+  });
+  std::vector<BucketToLoad> buckets;
+  for (auto& [name, partition] : replacement.partitions) {
+    for (auto& [number, bucket] : partition.buckets)
+      buckets.push_back(
+          {{record.table, partition.registration.partition_id, number}, record.has_primary_key, &bucket});
+  }
+  STROM_CO_TRY(co_await load_each(loop, std::move(buckets),
+                                  [&store](BucketToLoad bucket) { return load_bucket(store, bucket); }));
+  apply(state, PutReplacement{std::move(replacement)});
+  co_return Status();
+}
+
 }  // namespace
+
+Task<Status> load_replacements(Metastore& store, async::EventLoop& loop, State& state) {
+  const std::string root(node_paths::kReplacements);
+  const auto epochs = STROM_CO_TRY(co_await read_node(store, root));
+  if (!epochs.empty()) state.replacing_since = STROM_CO_TRY(model::KeepingEpochs::parse_json(epochs)).first;
+  auto ids = STROM_CO_TRY(co_await numbered_children(store, root));
+  co_return co_await load_each(loop, std::move(ids), [&](int64_t id) {
+    return load_replacement(store, loop, state, ReplacementId(id));
+  });
+}
 
 Task<Status> load_tables(Metastore& store, async::EventLoop& loop, State& state) {
   std::vector<TablePath> paths;
@@ -196,7 +250,7 @@ Task<Status> load_dropped_tables(Metastore& store, async::EventLoop& loop, State
   for (size_t i = 0; i < loaded.size(); ++i) {
     auto dropped = STROM_CO_TRY(std::move(loaded[i]));
     if (!dropped) {
-      state.abandoned_entries.emplace_back(ids[i]);
+      state.abandoned_entries.push_back(node_paths::dropped_entry(TableId(ids[i])));
       continue;
     }
     tables.push_back(std::move(dropped->table));

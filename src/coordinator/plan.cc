@@ -5,6 +5,7 @@
 #include "coordinator/dropped/plan.h"
 #include "coordinator/mirror_guard.h"
 #include "coordinator/rebalance/moves.h"
+#include "coordinator/replace/plan.h"
 #include "coordinator/views.h"
 #include "coordinator/wal/rules.h"
 #include "model/node_paths.h"
@@ -31,6 +32,9 @@ struct Planner {
   Plan operator()(const UndropTable& event) const { return plan_undrop_table(state, settings, event, input); }
   Plan operator()(const ChangeDropped& event) const {
     return plan_change_dropped(state, settings, event, input.now);
+  }
+  Plan operator()(const ReleaseReplacements& event) const {
+    return plan_release_replacements(state, settings, event);
   }
   Plan operator()(const ReserveTable& event) const {
     return plan_reserve_table(state, settings, event, input.now);
@@ -90,13 +94,14 @@ struct Name {
   std::string_view operator()(const CreateView&) const { return "create view"; }
   std::string_view operator()(const DropView&) const { return "drop view"; }
   std::string_view operator()(const CreateTable&) const { return "create table"; }
-  std::string_view operator()(const AlterTable&) const { return "alter table"; }
+  std::string_view operator()(const AlterTable& event) const { return event.undo ? "undo" : "alter table"; }
   std::string_view operator()(const DropTable&) const { return "drop table"; }
   std::string_view operator()(const UndropTable&) const { return "undrop table"; }
   std::string_view operator()(const ChangeDropped& event) const {
     if (event.kind == ChangeDropped::Kind::kProtect) return "protect dropped table";
     return event.kind == ChangeDropped::Kind::kForget ? "forget dropped table" : "delete dropped table";
   }
+  std::string_view operator()(const ReleaseReplacements&) const { return "delete kept partitions"; }
   std::string_view operator()(const ReserveTable&) const { return "reserve table"; }
   std::string_view operator()(const AttachTable&) const { return "attach table"; }
   std::string_view operator()(const CreatePartition&) const { return "create partition"; }

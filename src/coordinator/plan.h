@@ -55,6 +55,7 @@ struct Plan {
   Answer answer;                             // of the kind that the event names
   std::vector<metastore::Operation> writes;  // one commit; the shell adds the fence of the coordinator epoch
   bool in_parts = false;                     // or several, since each write leaves a valid state behind
+  size_t preparations = 0;                   // With `in_parts`, a new commit begins after this many writes.
   bool removes_in_steps = false;             // or several, only if one is too large: see commit_removals()
   std::vector<metastore::Operation> removals;  // trees that the writes have made void; after them, in steps
   std::vector<Change> changes;                 // once the writes are durable

@@ -112,14 +112,21 @@ Task<void> Salvage::run() {
   }
 }
 
+std::optional<Salvage::Origin> Salvage::origin_of(const TableBucket& bucket) const {
+  auto found = origins_.find({bucket.table, bucket.partition});
+  if (found == origins_.end()) found = origins_.find({bucket.table, std::nullopt});
+  return found == origins_.end() ? std::nullopt : std::optional(found->second);
+}
+
 // An empty log may be one that was deleted while its table was dropped.
-bool Salvage::may_skip_offline(TableId table, const LeaderAndIsr& now, const ReplicaLogs& logs) const {
-  if (!origins_.contains(table)) return false;
+bool Salvage::may_skip_offline(const TableBucket& bucket, const LeaderAndIsr& now,
+                               const ReplicaLogs& logs) const {
+  if (!origin_of(bucket)) return false;
   const auto has_reported = [&](ServerId server) { return logs.contains(server); };
   const auto has_rows = [&](ServerId server) {
     return has_reported(server) && logs.at(server).offset > model::Offset(0);
   };
-  return origins_.at(table) == Origin::kCopy || std::ranges::any_of(now.unclean, has_rows) ||
+  return origin_of(bucket) == Origin::kCopy || std::ranges::any_of(now.unclean, has_rows) ||
          std::ranges::all_of(now.unclean, has_reported);
 }
 
@@ -142,11 +149,11 @@ Task<Result<size_t>> Salvage::elect_without(std::vector<ServerId> given_up) {
     const auto may_have_more = [&](ServerId server) {
       const LeaderAndIsr& now = bucket.leadership;
       if (logs.contains(server)) {
-        return is_restored && leader != model::kNoServer && !origins_.contains(name.table) &&
+        return is_restored && leader != model::kNoServer && !origin_of(name) &&
                contains(suspected_mounts(bucket, logs, logs.at(leader).offset), server);
       }
       if (state.is_usable(server, name)) return true;
-      if (is_restored) return !may_skip_offline(name.table, now, logs);
+      if (is_restored) return !may_skip_offline(name, now, logs);
       // A crash verdict must not hasten an unclean election: the server may restart with the longest log.
       if (contains(now.unclean, server) || state.crashed.contains(server)) return true;
       // Servers that lose power together leave the ISR one by one, as their sessions end.

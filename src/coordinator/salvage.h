@@ -31,7 +31,9 @@ class Salvage {
   // The table has just come from a backup copy, so no disk has its rows, or from an undrop that accepts a
   // loss. Its first elections under this coordinator may then go without the replicas that are offline.
   enum class Origin : uint8_t { kCopy, kUndrop };
-  void note_origin(TableId table, Origin origin) { origins_[table] = origin; }
+  void note_origin(TableId table, Origin origin) { origins_[{table, std::nullopt}] = origin; }
+  // Does so for one partition, which an undo has brought back.
+  void note_undo(TableId table, PartitionId partition) { origins_[{table, partition}] = Origin::kUndrop; }
 
   // For each bucket whose election has a log to choose, the servers that may have more rows and have not
   // answered. No timeout ends that wait. Without servers, only the operator can give up an incomplete log.
@@ -40,13 +42,15 @@ class Salvage {
 
  private:
   async::Task<void> run();
-  bool may_skip_offline(TableId table, const LeaderAndIsr& now, const std::map<ServerId, LogEnd>& logs) const;
+  std::optional<Origin> origin_of(const TableBucket& bucket) const;
+  bool may_skip_offline(const TableBucket& bucket, const LeaderAndIsr& now,
+                        const std::map<ServerId, LogEnd>& logs) const;
 
   async::EventLoop& loop_;
   Coordinator& coordinator_;
   ControlClient& control_;
   ReadRecords read_records_;
-  std::map<TableId, Origin> origins_;
+  std::map<std::pair<TableId, std::optional<PartitionId>>, Origin> origins_;
   Waits waits_;
   async::TaskScope scope_;
 };

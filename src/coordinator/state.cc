@@ -68,6 +68,21 @@ bool State::is_incomplete(ServerId server, const TableBucket& bucket) const {
   return failure != failures.end() && failure->second.incomplete;
 }
 
+bool was_neglected(const State& state, const model::Replacement& record) {
+  return record.coordinator_epoch < state.replacing_since.value_or(state.epoch);
+}
+
+std::set<PartitionId> partitions_kept_in_lake(const State& state, TableId table) {
+  std::set<PartitionId> kept;
+  for (const auto& [id, replacement] : state.replacements) {
+    const model::Replacement& record = replacement.record;
+    if (record.table != table || !record.lake_conflict.empty() || was_neglected(state, record)) continue;
+    for (const auto& [name, partition] : replacement.partitions)
+      kept.insert(partition.registration.partition_id);
+  }
+  return kept;
+}
+
 namespace {
 
 struct Apply {
@@ -181,6 +196,12 @@ struct Apply {
   void operator()(const EraseDeletion& change) const { state.deletions.erase(change.key); }
   void operator()(const PutDropped& change) const { state.dropped[change.dropped.entry.id] = change.dropped; }
   void operator()(const EraseDropped& change) const { state.dropped.erase(change.table); }
+  void operator()(const PutReplacement& change) const {
+    const ReplacementId id = change.replacement.record.id;
+    state.replacements[id] = change.replacement;
+    state.next_replacement_id = std::max(state.next_replacement_id, id.value + 1);
+  }
+  void operator()(const EraseReplacement& change) const { state.replacements.erase(change.id); }
   void operator()(const PutConfig& change) const { state.config = change.config; }
   void operator()(const PutRemoteDirCredits& change) const { state.remote_dir_credits = change.credits; }
   void operator()(const SetNextIds& change) const {

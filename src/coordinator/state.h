@@ -18,6 +18,7 @@
 #include "model/rebalance.h"
 #include "model/registration.h"
 #include "model/remote_log.h"
+#include "model/replacement.h"
 #include "model/server_registration.h"
 #include "model/stored_view.h"
 #include "model/table_bucket.h"
@@ -33,6 +34,7 @@ using model::LeaderAndIsr;
 using model::LeaderEpoch;
 using model::PartitionId;
 using model::PhysicalTablePath;
+using model::ReplacementId;
 using model::ServerId;
 using model::TableBucket;
 using model::TableId;
@@ -76,6 +78,19 @@ struct DroppedState {
   bool is_lost = false;  // A restore or an older release has removed its assignment.
 
   bool can_undrop() const { return !entry.expired && !is_lost; }
+};
+
+// The leaders of these epochs have their whole logs in the lake or the remote log, and reject writes.
+struct PartitionSeal {
+  std::map<TableBucket, LeaderEpoch> leaders = {};
+  Timestamp valid_until = {};
+};
+
+struct ReplacementState {
+  model::Replacement record;
+  // They are as they were dropped, but have no buckets if a restore or an older release has removed those.
+  std::map<std::string, PartitionState> partitions = {};
+  PartitionSeal seal = {};  // of the diskless partitions that it is about to keep; it is not stored
 };
 
 struct ViewState {
@@ -164,8 +179,12 @@ struct State {
   std::map<std::string, model::NumbersNode> producers;
   std::map<std::string, model::Garbage> garbage;  // by name
   std::map<TableId, DroppedState> dropped;
-  std::vector<TableId> abandoned_entries;  // left by an interrupted drop, undrop or purge, found when loading
+  // These nodes are left by an interrupted drop, undrop, undo or purge, and are found when loading.
+  std::vector<std::string> abandoned_entries;
   std::optional<CoordinatorEpoch> keeping_since;  // see model::KeepingEpochs; absent: this epoch
+  std::map<ReplacementId, ReplacementState> replacements;
+  int64_t next_replacement_id = 1;
+  std::optional<CoordinatorEpoch> replacing_since;  // like `keeping_since`, for replacements
 
   const TableState* find_table(const TablePath& path) const;
   const TableState* find_table(TableId id) const;
@@ -204,6 +223,11 @@ void State::each_bucket(Visit visit) const {
     }
   }
 }
+
+// Returns whether a restore or an older release has run since, which keeps no partitions and ends no record.
+bool was_neglected(const State& state, const model::Replacement& record);
+// Returns the kept partitions of a table whose lake offsets an undo would need.
+std::set<PartitionId> partitions_kept_in_lake(const State& state, TableId table);
 
 struct PutDatabase {
   std::string name;
@@ -333,6 +357,12 @@ struct PutDropped {
 struct EraseDropped {
   TableId table;
 };
+struct PutReplacement {
+  ReplacementState replacement;
+};
+struct EraseReplacement {
+  ReplacementId id;
+};
 struct PutConfig {
   model::DynamicConfig config;
 };
@@ -349,7 +379,7 @@ using Change =
                  PutProducer, EraseProducer, PutGarbage, EraseGarbage, PutServer, EraseServer, PutRebalance,
                  PutProgress, PutServerTags, PutStopping, PutCrashed, PutStalls, PutFailure, EraseFailure,
                  PutKnownServers, PutDeletion, EraseDeletion, PutConfig, PutRemoteDirCredits, SetNextIds,
-                 PutDropped, EraseDropped, PutView, EraseView>;
+                 PutDropped, EraseDropped, PutView, EraseView, PutReplacement, EraseReplacement>;
 
 void apply(State& state, const Change& change);
 

@@ -9,7 +9,8 @@ namespace {
 
 // What a node holds: numbers in full, documents as they are while they are short.
 std::string print_data(const metastore::Operation& write) {
-  if (write.path.ends_with("_seqid")) return fmt::to_string(model::decode_counter(write.data).value());
+  if (write.path.ends_with("_seqid") || write.path.ends_with("_counter"))
+    return fmt::to_string(model::decode_counter(write.data).value());
   constexpr size_t kShown = 80;
   const std::string_view text = as_text(write.data);
   if (text.size() <= kShown) return std::string(text);
@@ -126,7 +127,27 @@ std::string print_dropped(const DroppedState& dropped) {
                      entry.has_lake ? " lake" : "", dropped.is_lost ? " lost" : "");
 }
 
+std::string print_replacement(const ReplacementState& replacement) {
+  const model::Replacement& record = replacement.record;
+  std::string text = fmt::format("replacement {} {} {} deadline={}", record.id, to_string(record.kind),
+                                 record.path, record.expires);
+  if (record.undoes) text += fmt::format(" undoes={}", *record.undoes);
+  for (const auto& [name, partition] : replacement.partitions)
+    text += fmt::format(" keeps={}/p{}", name, partition.registration.partition_id);
+  for (const std::string& name : record.added) text += " added=" + name;
+  for (const auto& [key, value] : record.old_options) text += fmt::format(" old.{}={}", key, value);
+  for (const std::string& key : record.new_options) text += " new=" + key;
+  return text + (record.incomplete ? " incomplete" : "") +
+         (record.lake_conflict.empty() ? "" : " lake-conflict");
+}
+
 struct PrintChange {
+  std::string operator()(const PutReplacement& change) const {
+    return "put " + print_replacement(change.replacement);
+  }
+  std::string operator()(const EraseReplacement& change) const {
+    return fmt::format("erase replacement {}", change.id);
+  }
   std::string operator()(const PutDropped& change) const { return "put " + print_dropped(change.dropped); }
   std::string operator()(const EraseDropped& change) const {
     return fmt::format("erase dropped {}", change.table);
@@ -329,6 +350,10 @@ std::string print(const State& state) {
   for (const auto& [id, dropped] : state.dropped) {
     text += print_dropped(dropped) + "\n";
     print_all_buckets(dropped.table, text);
+  }
+  for (const auto& [id, replacement] : state.replacements) {
+    text += print_replacement(replacement) + "\n";
+    for (const auto& [name, partition] : replacement.partitions) print_buckets(partition.buckets, "  ", text);
   }
   for (const auto& [id, server] : state.servers)
     text += fmt::format("server {} rack={}{}\n", id, server.rack.value_or("-"),

@@ -153,6 +153,30 @@ std::optional<Event> parse_dropped_event(const Command& command) {
                        Timestamp(command.number("until", model::kNoTimestamp.value))};
 }
 
+// Takes the options as=ID and keep=DEADLINE.
+KeepReplaced parse_keep(const Command& command) {
+  return {ReplacementId(command.number("as", 0)), {.expires = Timestamp(command.number("keep", 0))}};
+}
+
+// keep-partition, expire-partition and release take one partition, as KEY=VALUE or NAME.
+std::optional<Event> parse_replacement_event(const Command& command) {
+  const TablePath path = parse_path(command.word(0));
+  if (command.name() == "keep-partition")
+    return DropPartition{.path = path, .spec = {{command.options().front()}}, .keep = parse_keep(command)};
+  if (command.name() == "expire-partition")
+    return DropPartition{path, {command.options()}, true, PartitionSeal()};
+  if (command.name() == "undo") {
+    const Undo undo{ReplacementId(command.number("id", 0)), parse_keep(command), command.has("accept-loss")};
+    return AlterTable{
+        .path = path, .set = with_prefix(command, "set."), .reset = command.list("reset"), .undo = undo};
+  }
+  if (command.name() != "release") return std::nullopt;
+  ReleaseReplacements event{TableId(parse_number(command.word(0))), std::nullopt,
+                            command.option("partition")};
+  if (command.option("id")) event.id = ReplacementId(command.number("id", 0));
+  return event;
+}
+
 std::optional<Event> parse_table_event(const Command& command) {
   const TablePath path = parse_path(command.word(0));
   const bool ignore = command.has("ignore");
@@ -163,6 +187,7 @@ std::optional<Event> parse_table_event(const Command& command) {
   if (command.name() == "alter-table") {
     alter.set = with_prefix(command, "set.");
     alter.reset = command.list("reset");
+    if (command.option("keep")) alter.keep = parse_keep(command);
     return alter;
   }
   if (command.name() != "add-column") return std::nullopt;
@@ -365,6 +390,7 @@ std::optional<Event> parse_event(const Command& command) {
   if (auto event = parse_remote_event(command)) return event;
   if (auto event = parse_wal_event(command)) return event;
   if (auto event = parse_dropped_event(command)) return event;
+  if (auto event = parse_replacement_event(command)) return event;
   return parse_table_event(command);
 }
 

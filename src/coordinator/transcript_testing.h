@@ -38,6 +38,9 @@ class Command {
 //   create-table D.T [columns=NAME:TYPE,..] [key=NAME,..] [partitioned=NAME,..]
 //                [bucket-key=NAME,..] [buckets=N] [rf=N] [KEY=VALUE].. [ignore]
 //   drop-table D.T [ignore] [keep=MS] [protect=MS] [sealed=BUCKET,.. [epoch=N]]       MS: until that time
+//   keep-partition D.T KEY=VALUE as=ID keep=MS       expire-partition D.T KEY=VALUE
+//   undo D.T id=ID as=ID keep=MS [set.KEY=VALUE].. [reset=KEY,..] [accept-loss]
+//   release TABLE-ID [id=ID] [partition=NAME]        alter-table also takes as=ID keep=MS
 //   undrop-table ID [accept-loss]           change-dropped ID expire|early|delete|forget|protect [until=MS]
 //   alter-table D.T [set.KEY=VALUE].. [reset=KEY,..] [ignore]
 //   add-column D.T NAME:TYPE.. [ignore]        TYPE: int, bigint, string, date, decimal, int-not-null

@@ -36,8 +36,8 @@ struct DroppedTable {
   friend bool operator==(const DroppedTable&, const DroppedTable&) = default;
 };
 
-// The coordinator epochs that have all preserved dropped tables. A release without undrop deletes their
-// replicas, and a restore their assignments, so an entry from before `first` cannot be trusted.
+// The coordinator epochs that have all preserved dropped tables, or kept partitions. An older release deletes
+// their replicas, and a restore their assignments, so an entry from before `first` cannot be trusted.
 struct KeepingEpochs {
   CoordinatorEpoch first = {};
   CoordinatorEpoch last = {};

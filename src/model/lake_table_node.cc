@@ -97,6 +97,13 @@ Status parse_own_lake_members(const JsonObject& own, LakeTableNode& node) {
                     Timestamp(STROM_TRY(own.optional_int64("deleted_time")).value_or(removal->time.value)),
                     own.find("deleted_rows") == nullptr || own.find("deleted_earlier") != nullptr};
   }
+  if (own.find("kept_partitions") != nullptr) {
+    for (const Json& id : *STROM_TRY(lake_node_array(own, "kept_partitions"))) {
+      if (!id.is_number_integer())
+        return make_error(kLakeNodeError, "{}: invalid partition ID", kLakeNodeName);
+      node.kept_partitions.emplace_back(id.get<int64_t>());
+    }
+  }
   if (own.find("prepared") == nullptr) return {};
   for (const Json& one : *STROM_TRY(lake_node_array(own, "prepared"))) {
     const JsonObject entry(one, kLakeNodeError, kLakeNodeName);
@@ -122,6 +129,7 @@ Json own_lake_members(const LakeTableNode& node) {
   if (node.holds_writes) own["holds_writes"] = true;
   if (node.is_foreign) own["foreign"] = true;
   if (node.is_shared) own["shared"] = true;
+  for (const PartitionId id : node.kept_partitions) own["kept_partitions"].push_back(id.value);
   if (const std::optional<PreparedRemoval>& removal = node.removal) {
     own["removal"] = {{"id", removal->id},
                       {"rows", removal->rows},

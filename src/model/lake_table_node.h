@@ -77,6 +77,8 @@ struct LakeTableNode {
   DeletedRows deleted = {};
   // The last verification has found the lake table of another table or cluster under this name.
   bool is_foreign = false;
+  // The latest prepared offsets list these dropped partitions for an undo, and `lake_only_since` covers them.
+  std::vector<PartitionId> kept_partitions = {};
 
   // Null if there is none.
   const LakeSnapshotEntry* latest() const { return snapshots.empty() ? nullptr : &snapshots.back(); }

@@ -91,6 +91,9 @@ inline constexpr std::string_view kS3Endpoints = "/strom/s3_endpoints";
 inline constexpr std::string_view kInventory = "/strom/inventory";
 inline constexpr std::string_view kWalFloors = "/strom/wal";
 inline constexpr std::string_view kDroppedTables = "/strom/dropped";
+// Its document is KeepingEpochs.
+inline constexpr std::string_view kReplacements = "/strom/replacements";
+inline constexpr std::string_view kReplacementCounter = "/strom/replacement_counter";
 inline constexpr std::string_view kUsers = "/strom/users";
 inline constexpr std::string_view kOwnAcls = "/strom/acls";
 inline constexpr std::string_view kAccessChanges = "/strom/access";

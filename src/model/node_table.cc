@@ -45,6 +45,8 @@ constexpr auto kNodeKinds = std::to_array<NodeKind>({
     {"/tabletservers/*/*/buckets/*/snapshot_seqid", 0, kFollowed, kRebuilt, kRetained},
     {"/tabletservers/*/*/buckets/*/strom_restored_end/pending", 0, kFollowed, kRebuilt, kRetained},
     {kDroppedTables, 4, kFollowed, kSameCluster, kRetained},
+    {kReplacements, 3, kFollowed, kSameCluster, kRetained},
+    {kReplacementCounter, 0, kFollowed, kKept, kUnrelated},
     {kGarbage, 1, kFollowed, kSameCluster, kUnrelated},
     {kTableIdCounter, 0, kFollowed, kKept, kUnrelated},
     {kPartitionIdCounter, 0, kFollowed, kKept, kUnrelated},

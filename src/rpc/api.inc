@@ -174,6 +174,12 @@ STROM_API(kListDroppedTables, 20140, "STROM_LIST_DROPPED_TABLES", 0, 0, kCoordin
 STROM_API(kUndropTable, 20141, "STROM_UNDROP_TABLE", 0, 0, kCoordinator, kAdmin, kDrop, kTable, UndropTable)
 STROM_API(kPurgeTable, 20142, "STROM_PURGE_TABLE", 0, 0, kCoordinator, kAdmin, kDrop, kTable, PurgeTable)
 STROM_API(kAttachTable, 20143, "STROM_ATTACH_TABLE", 0, 0, kCoordinator, kAdmin, kAll, kCluster, AttachTable)
+STROM_API(kListReplacements, 20144, "STROM_LIST_REPLACEMENTS", 0, 0, kCoordinator, kAdmin, kDescribe, kTable,
+          ListReplacements)
+STROM_API(kUndoReplacement, 20145, "STROM_UNDO_REPLACEMENT", 0, 0, kCoordinator, kAdmin, kRead, kTable,
+          UndoReplacement)
+STROM_API(kPurgeReplacements, 20146, "STROM_PURGE_REPLACEMENTS", 0, 0, kCoordinator, kAdmin, kDrop, kTable,
+          PurgeReplacements)
 STROM_API(kCreateView, 20150, "STROM_CREATE_VIEW", 0, 0, kCoordinator, kAdmin, kCreate, kDatabase, CreateView)
 STROM_API(kDropView, 20151, "STROM_DROP_VIEW", 0, 0, kCoordinator, kAdmin, kDrop, kTable, DropView)
 STROM_API(kGetView, 20152, "STROM_GET_VIEW", 0, 0, kBoth, kAdmin, kDescribe, kTable, GetView)

@@ -20,6 +20,7 @@
 #include "server/coordinator/control_client.h"
 #include "server/coordinator/dropped_tables.h"
 #include "server/coordinator/recorded_log.h"
+#include "server/coordinator/replacements.h"
 #include "server/stall/coordinator_monitor.h"
 #include "server/storage/sealed_logs.h"
 #include "server/wal/keeper.h"
@@ -108,6 +109,7 @@ struct CoordinatorRole::Term {
               own_address(options, address.endpoints)}),
         backup(home, coordinator, channels(own), metrics),
         dropped(home, {coordinator, salvage, lake, channels(own)}, metrics),
+        replacements(home, {coordinator, salvage, lake, channels(own)}),
         pipelines({home.runtime(), home.loop(), coordinator, home.facts().ingest,
                    own_address(options, address.endpoints), metrics, [this] { backup.checkpoint_soon(); },
                    &control}),
@@ -130,6 +132,7 @@ struct CoordinatorRole::Term {
     co_await lake.stop();
     co_await pipelines.stop();
     co_await dropped.stop();
+    co_await replacements.stop();
     co_await backup.stop();
     co_await wal.stop();
     co_await salvage.stop();
@@ -152,6 +155,7 @@ struct CoordinatorRole::Term {
   coordinator::Lake lake;
   server::backup::Backup backup;
   DroppedTables dropped;
+  Replacements replacements;
   coordinator::Pipelines pipelines;
   WalKeeper wal;
 };
@@ -262,6 +266,7 @@ Task<Status> CoordinatorRole::lead() {
   place_.pipelines = {term, &term->pipelines};
   place_.wal = {term, &term->wal};
   place_.dropped = {term, &term->dropped};
+  place_.replacements = {term, &term->replacements};
   term->backup.start_descriptors();
   if (own_ == nullptr && options_.get(option::kFastFailover)) term->crashes.start();
   if (own_ == nullptr) term->stalls.start();
@@ -278,6 +283,7 @@ Task<Status> CoordinatorRole::lead() {
     term->pipelines.start();
     term->wal.start();
     term->dropped.start();
+    term->replacements.start();
     settle(Status());
     co_await term->coordinator.until_resigned(scope_.stop_source());
   }
@@ -295,6 +301,7 @@ Task<Status> CoordinatorRole::lead() {
   place_.pipelines = nullptr;
   place_.wal = nullptr;
   place_.dropped = nullptr;
+  place_.replacements = nullptr;
   metrics_.take(term->coordinator);
   co_return began;
 }

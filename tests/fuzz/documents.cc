@@ -19,6 +19,7 @@
 #include "model/rebalance.h"
 #include "model/registration.h"
 #include "model/remote_log.h"
+#include "model/replacement.h"
 #include "model/server_registration.h"
 #include "model/table_options.h"
 #include "model/type_text.h"
@@ -133,6 +134,13 @@ const std::vector<Kind>& kinds() {
       kind<KnownServers>({KnownServers{{{ServerId(0), Incarnation(7)}}}.to_json()}),
       kind<DroppedTable>(
           {DroppedTable{.path = {"d", "t"}, .incarnations = {{ServerId(0), Incarnation(7)}}}.to_json()}),
+      kind<Replacement>({Replacement{.path = {"d", "t"},
+                                     .undoes = ReplacementId(1),
+                                     .added = {"p"},
+                                     .old_options = {{"a", "b"}},
+                                     .new_options = {"c"},
+                                     .incarnations = {{ServerId(0), Incarnation(7)}}}
+                             .to_json()}),
       kind<KeepingEpochs>({KeepingEpochs{CoordinatorEpoch(1), CoordinatorEpoch(4)}.to_json()}),
       kind<ClusterMarker>({ClusterMarker{"3f2a"}.to_json(), ClusterMarker{"3f2a"}.to_gated_json()}),
       kind<FeatureList>({FeatureList{supported_features()}.to_json()}),

@@ -27,7 +27,8 @@ ServerSettings replicated(ServerSettings settings) {
 
 }  // namespace
 
-ReplicatedLog::ReplicatedLog(uint64_t seed, ServerSettings settings)
+ReplicatedLog::ReplicatedLog(uint64_t seed, ServerSettings settings,
+                             const std::optional<std::string>& partition)
     : world_(seed), cluster_(world_, kServers, replicated(std::move(settings))) {
   EXPECT_TRUE(cluster_.start().ok());
   for (int32_t id = 0; id < kServers; ++id) {
@@ -35,8 +36,12 @@ ReplicatedLog::ReplicatedLog(uint64_t seed, ServerSettings settings)
                                                    cluster_.tablet_server(id).machine().name()));
   }
   EXPECT_TRUE(run(world_, admin_.loop(), admin_.create_database(kTable.database)).ok());
-  EXPECT_TRUE(run(world_, admin_.loop(), admin_.create_table(kTable, 1, false)).ok());
+  EXPECT_TRUE(run(world_, admin_.loop(), admin_.create_table(kTable, 1, partition.has_value())).ok());
   bucket_ = {run(world_, admin_.loop(), admin_.table_id(kTable)).value(), std::nullopt, model::BucketId(0)};
+  if (partition) {
+    EXPECT_TRUE(run(world_, admin_.loop(), admin_.create_partition(kTable, *partition)).ok());
+    bucket_.partition = cluster_.coordinator().server().coordinator().state().partition_names.begin()->first;
+  }
   auditor_.watch({bucket_});
   change_writer();
 }
@@ -102,7 +107,8 @@ void ReplicatedLog::change_writer() {
 
 rpc::ProduceLogRequest ReplicatedLog::request(int32_t acks, Millis timeout) const {
   rpc::ProduceLogRequest request{.acks = acks, .table = bucket_.table, .timeout = timeout};
-  request.buckets.push_back({.bucket = bucket_.bucket, .records = Slice::copy(batch_)});
+  request.buckets.push_back(
+      {.partition = bucket_.partition, .bucket = bucket_.bucket, .records = Slice::copy(batch_)});
   return request;
 }
 
@@ -185,8 +191,10 @@ bool ReplicatedLog::read_all(Loss loss) {
   for (Offset next{0}; next < *end && history_.ok();) {
     rpc::FetchLogRequest request{.max_bytes = 1 << 20};
     request.tables.push_back({.table = bucket_.table});
-    request.tables[0].buckets.push_back(
-        {.bucket = bucket_.bucket, .fetch_offset = next, .max_fetch_bytes = 1 << 20});
+    request.tables[0].buckets.push_back({.partition = bucket_.partition,
+                                         .bucket = bucket_.bucket,
+                                         .fetch_offset = next,
+                                         .max_fetch_bytes = 1 << 20});
     const auto answer = run(world_, from.loop(), from.fetch(std::move(request)));
     if (!answer.ok() || answer->tables.at(0).buckets.at(0).error) return false;
     const Slice records = answer->tables[0].buckets[0].records->flatten();

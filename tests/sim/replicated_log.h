@@ -19,7 +19,9 @@ namespace strom::sim {
 
 class ReplicatedLog {
  public:
-  explicit ReplicatedLog(uint64_t seed, ServerSettings settings = {.shards = 2});
+  // With `partition`, the bucket is in the partition of that name.
+  explicit ReplicatedLog(uint64_t seed, ServerSettings settings = {.shards = 2},
+                         const std::optional<std::string>& partition = std::nullopt);
   ~ReplicatedLog();
 
   async::SimWorld& world() { return world_; }

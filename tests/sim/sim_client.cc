@@ -237,6 +237,33 @@ Task<Status> SimClient::drop_partition(model::TablePath path, std::string value)
   co_return status_of(co_await call<ApiKey::kDropPartition>(coordinator(), std::move(request)));
 }
 
+Task<Status> SimClient::drop_and_keep_partition(model::TablePath path, std::string value) {
+  proto::DropPartitionRequest request;
+  set_path(request.mutable_table_path(), path);
+  set_partition(request.mutable_partition_spec(), value);
+  request.set_ignore_if_not_exists(true);
+  request.set_strom_purge(false);
+  co_return status_of(co_await call<ApiKey::kDropPartition>(coordinator(), std::move(request)));
+}
+
+Task<Result<std::vector<int64_t>>> SimClient::replacements(model::TablePath path) {
+  proto::ListReplacementsRequest request;
+  set_path(request.mutable_table_path(), path);
+  const auto response =
+      STROM_CO_TRY(co_await call<ApiKey::kListReplacements>(coordinator(), std::move(request)));
+  std::vector<int64_t> ids;
+  for (const proto::PbReplacement& replacement : response.replacements()) ids.push_back(replacement.id());
+  co_return ids;
+}
+
+Task<Status> SimClient::undo(model::TablePath path, int64_t replacement, bool accept_loss) {
+  proto::UndoReplacementRequest request;
+  set_path(request.mutable_table_path(), path);
+  request.set_id(replacement);
+  request.set_accept_loss(accept_loss);
+  co_return status_of(co_await call<ApiKey::kUndoReplacement>(coordinator(), std::move(request)));
+}
+
 Task<Result<bool>> SimClient::table_exists(model::TablePath path) {
   proto::TableExistsRequest request;
   set_path(request.mutable_table_path(), path);

@@ -77,6 +77,11 @@ class SimClient {
   async::Task<Status> undrop_table(model::TablePath path, model::TableId id, bool accept_loss = false);
   async::Task<Status> create_partition(model::TablePath path, std::string value);
   async::Task<Status> drop_partition(model::TablePath path, std::string value);
+  // Drops the partition, if it exists, so that the drop can be undone.
+  async::Task<Status> drop_and_keep_partition(model::TablePath path, std::string value);
+  // Returns the IDs of the table's replacements, the latest first.
+  async::Task<Result<std::vector<int64_t>>> replacements(model::TablePath path);
+  async::Task<Status> undo(model::TablePath path, int64_t replacement, bool accept_loss = false);
   async::Task<Result<bool>> table_exists(model::TablePath path);
   async::Task<Result<model::TableId>> table_id(model::TablePath path);
   async::Task<Result<std::vector<std::string>>> partitions(model::TablePath path);

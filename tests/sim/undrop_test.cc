@@ -1,5 +1,6 @@
-// An undrop returns every acknowledged row at its offset, or refuses: after another table has had the name,
-// and with crashes during the drop, the undrop and the time between them.
+// An undrop, or the undo of a partition's drop, returns every acknowledged row at its offset, or refuses:
+// after another table or partition has had the name, and with crashes during both and in the time between
+// them.
 #include <gtest/gtest.h>
 
 #include "tests/sim/file_faults.h"
@@ -14,7 +15,8 @@ using namespace std::chrono_literals;
 
 class UndropRun : public ReplicatedLog {
  public:
-  explicit UndropRun(uint64_t seed) : ReplicatedLog(seed, {.shards = 1}) {
+  UndropRun(uint64_t seed, const std::optional<std::string>& partition)
+      : ReplicatedLog(seed, {.shards = 1}, partition), partition_(partition) {
     operator_.set_timeout(30s);
     id_ = ask(operator_.table_id(path_)).value();
   }
@@ -23,18 +25,29 @@ class UndropRun : public ReplicatedLog {
   ~UndropRun() { run(world(), operator_.loop(), operator_.close()); }
 
   void drop() {
-    insist([this] { return operator_.drop_and_keep(path_); });
+    if (!partition_) return insist([this] { return operator_.drop_and_keep(path_); });
+    insist([this] { return operator_.drop_and_keep_partition(path_, *partition_); });
+    note_latest_replacement();
   }
   void undrop() {
-    insist([this] { return operator_.undrop_table(path_, id_); });
+    insist([this] { return bring_back(false); });
   }
-  Status undrop_once(bool accept_loss) { return ask(operator_.undrop_table(path_, id_, accept_loss)); }
+  Status undrop_once(bool accept_loss) {
+    Status done = ask(bring_back(accept_loss));
+    if (partition_ && !done.ok()) note_latest_replacement();
+    return done;
+  }
+  // An undo displaces the other partition itself.
   void create_and_drop_another() {
+    if (partition_) return insist([this] { return operator_.create_partition(path_, *partition_); });
     insist([this] { return operator_.create_table(path_, 2, false); });
     EXPECT_EQ(undrop_once(false).code(), ErrorCode::kTableAlreadyExist);
     drop();
   }
-  bool exists() { return ask(operator_.table_exists(path_)).value(); }
+  bool exists() {
+    return partition_ ? !ask(operator_.partitions(path_)).value().empty()
+                      : ask(operator_.table_exists(path_)).value();
+  }
   void await_servers() {
     const auto all_known = [this] {
       return cluster().is_known(0) && cluster().is_known(1) && cluster().is_known(2);
@@ -47,6 +60,12 @@ class UndropRun : public ReplicatedLog {
   T ask(async::Task<T> request) {
     return run(world(), operator_.loop(), std::move(request));
   }
+
+  async::Task<Status> bring_back(bool accept_loss) {
+    return partition_ ? operator_.undo(path_, replacement_, accept_loss)
+                      : operator_.undrop_table(path_, id_, accept_loss);
+  }
+  void note_latest_replacement() { replacement_ = ask(operator_.replacements(path_)).value().at(0); }
 
   // The coordinator may crash during the first attempt.
   void insist(const std::function<async::Task<Status>()>& request) {
@@ -69,7 +88,9 @@ class UndropRun : public ReplicatedLog {
 
   const model::TablePath path_{"db", "t"};
   SimClient operator_{world(), "operator", "coordinator"};
+  const std::optional<std::string> partition_;
   model::TableId id_;
+  int64_t replacement_ = 0;
 };
 
 void drop_and_undrop_under_faults(UndropRun& log) {
@@ -114,19 +135,19 @@ void drop_and_undrop_under_faults(UndropRun& log) {
   EXPECT_EQ(log.state().loss_epoch, model::LeaderEpoch(-1));
 }
 
-TEST(Undrop, ReturnsEveryAcknowledgedRowAtItsOffset) {
+void check_every_row_returns(const std::optional<std::string>& partition) {
   set_up_logging();
   for (const uint64_t seed : seeds(8, 300)) {
     SCOPED_TRACE(run_again(seed));
-    UndropRun log(seed);
+    UndropRun log(seed, partition);
     for (int round = 0; round < 2 && log.history().ok(); ++round) drop_and_undrop_under_faults(log);
     ASSERT_EQ(log.violation(), "");
   }
 }
 
-TEST(Undrop, RefusesAfterAllReplicasLostPowerUnlessTheLossIsAccepted) {
+void check_refusal_after_power_loss(const std::optional<std::string>& partition) {
   set_up_logging();
-  UndropRun log(seeds(1, 1).front());
+  UndropRun log(seeds(1, 1).front(), partition);
   log.append(5);
   log.drop();
   log.world().run_for(1s);
@@ -142,6 +163,13 @@ TEST(Undrop, RefusesAfterAllReplicasLostPowerUnlessTheLossIsAccepted) {
   log.expect_same();
   EXPECT_EQ(log.violation(), "");
 }
+
+TEST(Undrop, ReturnsEveryAcknowledgedRowAtItsOffset) { check_every_row_returns(std::nullopt); }
+TEST(Undo, ReturnsEveryAcknowledgedRowOfAPartitionAtItsOffset) { check_every_row_returns("a"); }
+TEST(Undrop, RefusesAfterAllReplicasLostPowerUnlessTheLossIsAccepted) {
+  check_refusal_after_power_loss(std::nullopt);
+}
+TEST(Undo, RefusesAfterAllReplicasLostPowerUnlessTheLossIsAccepted) { check_refusal_after_power_loss("a"); }
 
 }  // namespace
 }  // namespace strom::sim

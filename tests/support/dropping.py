@@ -17,6 +17,10 @@ def dropped(target):
     return json.loads(strom(target, "table", "list", "--dropped", "--output", "json"))
 
 
+def replacements(target, table):
+    return json.loads(strom(target, "table", "undo", table, "--list", "--output", "json"))
+
+
 def table_id(target, table):
     return json.loads(strom(target, "table", "info", table, "--output", "json"))["id"]
 

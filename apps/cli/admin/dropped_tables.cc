@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "admin/drop_notices.h"
+#include "admin/replacement_notices.h"
 #include "cli/output/row_sink.h"
 #include "cli/output/text_table.h"
 
@@ -59,12 +60,22 @@ Status undrop(const DroppedArguments& arguments, Session& session) {
 
 Status purge(const DroppedArguments& arguments, Session& session) {
   const auto path = STROM_TRY(parse_table(arguments.name));
-  const auto purged = STROM_TRY(session.run([&](async::Deadline until) {
+  Result<std::vector<client::Replacement>> kept = std::vector<client::Replacement>();
+  if (!arguments.id) {
+    kept = session.run(
+        [&](async::Deadline until) { return client::purge_replacements(session.connection(), path, until); });
+  }
+  if (!kept.ok() && kept.code() != ErrorCode::kUnsupportedVersion) return kept.error();
+  const bool had_partitions = kept.ok() && !kept->empty();
+  if (had_partitions) fmt::print(stderr, "{}\n", admin::purge_notice(*kept));
+  const auto purged = session.run([&](async::Deadline until) {
     return client::purge_table(session.connection(), path, arguments.table_id(), until);
-  }));
-  for (const client::DroppedTable& table : purged)
+  });
+  if (!purged.ok())
+    return had_partitions && purged.code() == ErrorCode::kTableNotExist ? Status() : purged.error();
+  for (const client::DroppedTable& table : *purged)
     fmt::print(stderr, "purged table {} with ID {}\n", table.path, table.id);
-  print_drop_notices({.tables = purged}, true);
+  print_drop_notices({.tables = *purged}, true);
   return {};
 }
 
@@ -115,9 +126,10 @@ std::pair<CLI::App*, Command> add_undrop_command(CLI::App& group) {
 
 std::pair<CLI::App*, Command> add_purge_command(CLI::App& group) {
   auto arguments = std::make_shared<DroppedArguments>();
-  CLI::App* command =
-      add_dropped_command(group, "purge", "Permanently delete a dropped table's data and lake table.",
-                          "all dropped tables of this name.", *arguments);
+  CLI::App* command = add_dropped_command(
+      group, "purge",
+      "Permanently delete a dropped table's data and lake table, and what `undo` could bring back.",
+      "all dropped tables and kept partitions of this name.", *arguments);
   return with_session(command, arguments, purge);
 }
 

@@ -1,5 +1,6 @@
 // strom partition: list, create, drop.
 
+#include "admin/replacement_notices.h"
 #include "cli/commands.h"
 #include "cli/output/listing.h"
 #include "cli/session.h"
@@ -66,9 +67,13 @@ Status drop(const Arguments& arguments, Session& session) {
   const auto table = session.ask(&Admin::table, path);
   if (arguments.purge && !table.ok()) return table.error();
   if (arguments.purge && table->options.lake_enabled) return purge(arguments, session, *table, spec);
-  const auto notice = session.ask(&Admin::drop_partition_with_notice, path, spec, if_missing);
-  if (notice.ok() && !notice->empty()) fmt::print(stderr, "warning: {}\n", *notice);
-  Status dropped = notice.ok() ? Status() : Status(notice.error());
+  const auto outcome = session.run([&](async::Deadline until) {
+    return client::drop_partition(session.connection(), path, spec, {if_missing, arguments.purge}, until);
+  });
+  if (outcome.ok() && !outcome->warning.empty()) fmt::print(stderr, "warning: {}\n", outcome->warning);
+  if (outcome.ok() && outcome->removed)
+    fmt::print(stderr, "note: {}\n", admin::replacement_notice(*outcome->removed));
+  Status dropped = outcome.ok() ? Status() : Status(outcome.error());
   if (!table.ok() || (!dropped.ok() && dropped.code() != ErrorCode::kPartitionNotExists)) return dropped;
   const auto warning = session.run([&](async::Deadline until) {
     return client::kept_rows_warning(session.connection(), *table, "repeat the command with --purge", until);
@@ -99,10 +104,13 @@ Command add_partition_command(CLI::App& app) {
   add_output_option(*list_app, arguments->output);
   CLI::App* create_app = add(*group, "create", "Create a partition.", all, *arguments);
   create_app->add_flag("--if-not-exists", arguments->ignore, "Succeed if the partition already exists.");
-  CLI::App* drop_app = add(*group, "drop", "Drop a partition and its rows on the servers.", all, *arguments);
+  CLI::App* drop_app =
+      add(*group, "drop", "Drop a partition from the servers. `strom table undo` brings it back.", all,
+          *arguments);
   drop_app->add_flag("--if-exists", arguments->ignore, "Succeed if the partition does not exist.");
-  drop_app->add_flag("--purge", arguments->purge,
-                     "Also remove the partition's rows from the lake, even if it was dropped earlier.");
+  drop_app->add_flag(
+      "--purge", arguments->purge,
+      "Delete the partition's rows permanently, also from the lake, even if it was dropped earlier.");
 
   return choose({with_session(list_app, arguments, list), with_session(create_app, arguments, create),
                  with_session(drop_app, arguments, drop)});

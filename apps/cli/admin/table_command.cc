@@ -10,6 +10,7 @@
 #include "cli/admin/health_report.h"
 #include "cli/admin/table_info.h"
 #include "cli/admin/table_list.h"
+#include "cli/admin/undo_command.h"
 #include "cli/commands.h"
 #include "cli/data/load_options.h"
 #include "cli/output/listing.h"
@@ -282,7 +283,7 @@ Command add_table_command(CLI::App& app) {
   return choose({with_session(list_app, arguments, list), with_session(info_app, arguments, info),
                  with_session(create_app, arguments, create), with_session(alter_app, arguments, alter),
                  with_session(drop_app, arguments, drop), add_undrop_command(*group),
-                 add_purge_command(*group)});
+                 add_undo_command(*group), add_purge_command(*group)});
 }
 
 }  // namespace strom::app

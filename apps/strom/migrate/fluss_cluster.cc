@@ -75,6 +75,8 @@ Task<Status> check_cluster_for_fluss(metastore::Metastore& store, const coordina
     findings.warning("Fluss has no views, but this cluster has {}", state.views.size());
   if (!state.dropped.empty())
     findings.warning("Fluss deletes the data of {} dropped tables that Strom keeps", state.dropped.size());
+  if (!state.replacements.empty())
+    findings.warning("Fluss deletes the dropped partitions that Strom keeps for an undo");
   co_return Status();
 }
 

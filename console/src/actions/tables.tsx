@@ -134,12 +134,13 @@ export function DropPartitionForm({ table, name, onClose }: TableFormProps & { n
   const [purge, setPurge] = useState(false);
   const run = async () => {
     const url = apiUrl(["tables", table.database, table.table, "partitions", name], purge ? { purge: "true" } : undefined);
-    const { warnings } = await send<Warned>("DELETE", url);
-    return { title: `Dropped the partition ${name}`, warnings };
+    const { warnings, undo } = await send<Warned & { undo?: string }>("DELETE", url);
+    return { title: `Dropped the partition ${name}`, warnings: undo ? [undo, ...warnings] : warnings };
   };
   return (
     <ActionForm title={`Drop the partition ${name}`} verb="Drop" confirm={name} run={run} onClose={onClose}>
-      <p>{`This permanently deletes the partition and its rows from ${tableName(table)}.`}</p>
+      <p>{`This ${purge ? "permanently deletes" : "removes"} the partition and its rows from ${tableName(table)}.`}</p>
+      {!purge && <p>The command strom table undo brings it back for strom.drop.keep-time, which is one day by default.</p>}
       {table.lake_format && <Check label="Also remove its tiered rows from the lake" checked={purge} onChange={setPurge} />}
     </ActionForm>
   );

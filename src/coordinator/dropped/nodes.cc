@@ -60,12 +60,14 @@ Task<Result<std::vector<Operation>>> copy_final_counters(Metastore& store, Table
 }
 
 Task<Result<std::vector<Operation>>> continue_keeping(Metastore& store, CoordinatorEpoch epoch) {
-  const std::string path(node_paths::kDroppedTables);
-  const auto node = STROM_CO_TRY(co_await store.get(path));
   std::vector<Operation> writes;
-  if (!node || node->data.empty()) co_return writes;
-  const auto epochs = STROM_CO_TRY(model::KeepingEpochs::parse_json(as_text(node->data)));
-  writes.push_back(Operation::set(path, to_buffer(epochs.continued_by(epoch).to_json()), node->version));
+  for (const std::string_view root : {node_paths::kDroppedTables, node_paths::kReplacements}) {
+    const std::string path(root);
+    const auto node = STROM_CO_TRY(co_await store.get(path));
+    if (!node || node->data.empty()) continue;
+    const auto epochs = STROM_CO_TRY(model::KeepingEpochs::parse_json(as_text(node->data)));
+    writes.push_back(Operation::set(path, to_buffer(epochs.continued_by(epoch).to_json()), node->version));
+  }
   co_return writes;
 }
 

@@ -18,7 +18,8 @@ async::Task<Status> read_moved_nodes(metastore::Metastore& store, async::EventLo
 async::Task<Result<std::vector<metastore::Operation>>> copy_final_counters(metastore::Metastore& store,
                                                                            TablePath path, TableId id);
 
-// Returns the writes by which a new coordinator says that it preserves dropped tables, if there were any.
+// Returns the writes by which a new coordinator says that it preserves dropped tables and kept partitions, if
+// there were any.
 async::Task<Result<std::vector<metastore::Operation>>> continue_keeping(metastore::Metastore& store,
                                                                         CoordinatorEpoch epoch);
 

@@ -12,6 +12,7 @@ namespace strom::coordinator {
 // table upload their logs, and those of a topic wait for the markers of open transactions, which a dropped
 // topic no longer gets.
 bool needs_drop_seal(const State& state, const TableState& table);
+bool is_sealed_for_drop(const TableState& table, const PartitionSeal& seal, Timestamp now);
 // Adds to `plan` that the table is dropped, but keeps an entry.
 void keep_table(const State& state, const TableState& table, const KeepDropped& keep, Timestamp now,
                 Plan& plan);
@@ -22,10 +23,25 @@ Plan plan_undrop_table(const State& state, const Settings& settings, const Undro
 Plan plan_attach_table(const State& state, const Settings& settings, const AttachTable& event,
                        const Input& input);
 
+// Returns the table with the replicas and leaders that it has after an undrop.
+Result<TableState> undropped_table(const State& state, const Settings& settings, const DroppedState& dropped,
+                                   uint64_t random);
+// What the servers must learn of buckets that come with their data.
+struct Announcement {
+  MetadataUpdate update;
+  std::vector<BucketLeadership> leaders;
+  std::map<ServerId, std::vector<ReplicaStop>> strays;
+};
+// Adds to `plan` the assignment and the leaders of a partition, or with null of the table's own buckets.
+void store_buckets(const State& state, const TableState& table, const PartitionState* partition,
+                   Announcement& news, Plan& plan);
+void announce(const State& state, Announcement news, Plan& plan);
+
 // Returns why an undrop may lose acknowledged rows, as far as the metadata shows it.
 std::optional<std::string> undrop_risk(const State& state, const DroppedState& dropped);
 // Returns the control requests that close the server's replicas of a dropped table and keep their files.
 std::vector<ReplicaStop> closing_stops(const TableState& table, ServerId server);
+std::vector<ReplicaStop> closing_stops(const PartitionState& partition, ServerId server);
 // Returns whether the table's data must stay, because its drop can be undone.
 bool is_kept(const State& state, TableId id);
 // Returns the entries of that name, the latest drop first.

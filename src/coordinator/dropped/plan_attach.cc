@@ -154,41 +154,37 @@ void put_document(std::string path, const std::string& document, Plan& plan) {
 // There is no table before its own node, which comes last.
 void publish_table(const State& state, TableState table, Plan& plan) {
   plan.in_parts = true;
-  MetadataUpdate update;
-  update.tables.push_back(table_info(table));
-  std::vector<BucketLeadership> leaders;
-  std::map<ServerId, std::vector<ReplicaStop>> strays;
-  const auto add_buckets = [&](const PhysicalTablePath& path, std::optional<PartitionId> partition,
-                               const Buckets& buckets) {
-    for (const auto& [id, bucket] : buckets) {
-      const TableBucket name{table.id(), partition, id};
-      put_document(node_paths::leader_and_isr(name), bucket.leadership.to_json(), plan);
-      leaders.push_back({path, name, bucket.replicas, bucket.leadership});
-      for (const ServerId server : bucket.leadership.strays) {
-        if (state.servers.contains(server) && !awaits_recovery(table, bucket.leadership))
-          strays[server].push_back(
-              {name, true, bucket.leadership.leader_epoch, false, bucket.leadership.loss_epoch});
-      }
-    }
-  };
-  if (!table.is_partitioned()) {
-    put_document(node_paths::table_assignment(table.id()),
-                 model::TableAssignment{assignments_of(table.buckets)}.to_json(), plan);
-    add_buckets({table.path, std::nullopt}, std::nullopt, table.buckets);
-  }
+  Announcement news;
+  news.update.tables.push_back(table_info(table));
+  if (!table.is_partitioned()) store_buckets(state, table, nullptr, news, plan);
   for (const auto& [name, partition] : table.partitions) {
-    const PartitionId id = partition.registration.partition_id;
-    put_document(node_paths::partition_assignment(id),
-                 model::PartitionAssignment{table.id(), assignments_of(partition.buckets)}.to_json(), plan);
-    add_buckets({table.path, name}, id, partition.buckets);
+    store_buckets(state, table, &partition, news, plan);
     put_document(node_paths::partition(table.path, name), partition.registration.to_json(), plan);
-    update.partitions.push_back({table.id(), name, id});
   }
   put_document(node_paths::table(table.path), table.registration.to_json(), plan);
-  tell_leaders(state, std::move(leaders), std::move(update), plan);
-  for (auto& [server, stops] : strays) plan.sends.emplace_back(StopReplicas{server, std::move(stops)});
+  announce(state, std::move(news), plan);
   plan.changes.emplace_back(PutTable{std::move(table)});
 }
+
+Status check_attachment(const State& state, const AttachTable& event) {
+  const TableState& table = event.table;
+  STROM_TRY(table.path.validate());
+  STROM_TRY(model::make_table_info(table.path, table.registration, {table.schema_id, table.schema}));
+  if (!state.databases.contains(table.path.database))
+    return make_error(ErrorCode::kDatabaseNotExist, "database {} does not exist", table.path.database);
+  STROM_TRY(check_names_are_free(state, table));
+  bool reserved = state.garbage.contains(event.garbage) && table.id().value < state.next_table_id &&
+                  state.find_table(table.id()) == nullptr && !state.dropped.contains(table.id());
+  for (const auto& [name, partition] : table.partitions) {
+    const PartitionId id = partition.registration.partition_id;
+    reserved = reserved && id.value < state.next_partition_id && !state.partition_names.contains(id);
+  }
+  if (reserved) return {};
+  return make_error(ErrorCode::kInvalidTable, "the IDs of table {} are not reserved; restore it again",
+                    table.path);
+}
+
+}  // namespace
 
 Result<TableState> undropped_table(const State& state, const Settings& settings, const DroppedState& dropped,
                                    uint64_t random) {
@@ -219,25 +215,37 @@ Result<TableState> undropped_table(const State& state, const Settings& settings,
   return with_leaders(state, settings, table);
 }
 
-Status check_attachment(const State& state, const AttachTable& event) {
-  const TableState& table = event.table;
-  STROM_TRY(table.path.validate());
-  STROM_TRY(model::make_table_info(table.path, table.registration, {table.schema_id, table.schema}));
-  if (!state.databases.contains(table.path.database))
-    return make_error(ErrorCode::kDatabaseNotExist, "database {} does not exist", table.path.database);
-  STROM_TRY(check_names_are_free(state, table));
-  bool reserved = state.garbage.contains(event.garbage) && table.id().value < state.next_table_id &&
-                  state.find_table(table.id()) == nullptr && !state.dropped.contains(table.id());
-  for (const auto& [name, partition] : table.partitions) {
-    const PartitionId id = partition.registration.partition_id;
-    reserved = reserved && id.value < state.next_partition_id && !state.partition_names.contains(id);
+void store_buckets(const State& state, const TableState& table, const PartitionState* partition,
+                   Announcement& news, Plan& plan) {
+  const Buckets& buckets = partition != nullptr ? partition->buckets : table.buckets;
+  PhysicalTablePath path{table.path, std::nullopt};
+  std::optional<PartitionId> partition_id;
+  if (partition == nullptr) {
+    put_document(node_paths::table_assignment(table.id()),
+                 model::TableAssignment{assignments_of(buckets)}.to_json(), plan);
+  } else {
+    path.partition = partition->name;
+    partition_id = partition->registration.partition_id;
+    put_document(node_paths::partition_assignment(*partition_id),
+                 model::PartitionAssignment{table.id(), assignments_of(buckets)}.to_json(), plan);
+    news.update.partitions.push_back({table.id(), partition->name, *partition_id});
   }
-  if (reserved) return {};
-  return make_error(ErrorCode::kInvalidTable, "the IDs of table {} are not reserved; restore it again",
-                    table.path);
+  for (const auto& [id, bucket] : buckets) {
+    const TableBucket name{table.id(), partition_id, id};
+    put_document(node_paths::leader_and_isr(name), bucket.leadership.to_json(), plan);
+    news.leaders.push_back({path, name, bucket.replicas, bucket.leadership});
+    for (const ServerId server : bucket.leadership.strays) {
+      if (state.servers.contains(server) && !awaits_recovery(table, bucket.leadership))
+        news.strays[server].push_back(
+            {name, true, bucket.leadership.leader_epoch, false, bucket.leadership.loss_epoch});
+    }
+  }
 }
 
-}  // namespace
+void announce(const State& state, Announcement news, Plan& plan) {
+  tell_leaders(state, std::move(news.leaders), std::move(news.update), plan);
+  for (auto& [server, stops] : news.strays) plan.sends.emplace_back(StopReplicas{server, std::move(stops)});
+}
 
 std::optional<std::string> undrop_risk(const State& state, const DroppedState& dropped) {
   if (dropped.entry.coordinator_epoch < state.keeping_since.value_or(state.epoch))

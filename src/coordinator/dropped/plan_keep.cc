@@ -16,14 +16,10 @@ namespace node_paths = model::node_paths;
 
 namespace {
 
-bool is_sealed_for_drop(const TableState& table, const PartitionSeal& seal, Timestamp now) {
-  bool sealed = true;
-  each_bucket_of(table, [&](const TableBucket& name, const BucketState& bucket) {
-    const auto found = seal.leaders.find(name);
-    sealed = sealed && found != seal.leaders.end() && found->second == bucket.leadership.leader_epoch &&
-             now < seal.valid_until;
-  });
-  return sealed;
+void add_closing_stop(const TableBucket& name, const BucketState& bucket, ServerId server,
+                      std::vector<ReplicaStop>& stops) {
+  if (contains(bucket.replicas, server) || contains(bucket.leadership.strays, server))
+    stops.push_back({.bucket = name, .leader_epoch = bucket.leadership.leader_epoch, .is_dropped = true});
 }
 
 bool may_have_transactions(const State& state, const TableState& table) {
@@ -82,6 +78,16 @@ void expire_entry(const State& state, const Settings& settings, DroppedState dro
 
 }  // namespace
 
+bool is_sealed_for_drop(const TableState& table, const PartitionSeal& seal, Timestamp now) {
+  bool sealed = true;
+  each_bucket_of(table, [&](const TableBucket& name, const BucketState& bucket) {
+    const auto found = seal.leaders.find(name);
+    sealed = sealed && found != seal.leaders.end() && found->second == bucket.leadership.leader_epoch &&
+             now < seal.valid_until;
+  });
+  return sealed;
+}
+
 bool needs_drop_seal(const State& state, const TableState& table) {
   return is_diskless(table) || may_have_transactions(state, table);
 }
@@ -89,9 +95,16 @@ bool needs_drop_seal(const State& state, const TableState& table) {
 std::vector<ReplicaStop> closing_stops(const TableState& table, ServerId server) {
   std::vector<ReplicaStop> stops;
   each_bucket_of(table, [&](const TableBucket& name, const BucketState& bucket) {
-    if (contains(bucket.replicas, server) || contains(bucket.leadership.strays, server))
-      stops.push_back({.bucket = name, .leader_epoch = bucket.leadership.leader_epoch, .is_dropped = true});
+    add_closing_stop(name, bucket, server, stops);
   });
+  return stops;
+}
+
+std::vector<ReplicaStop> closing_stops(const PartitionState& partition, ServerId server) {
+  const model::PartitionRegistration& ids = partition.registration;
+  std::vector<ReplicaStop> stops;
+  for (const auto& [id, bucket] : partition.buckets)
+    add_closing_stop({ids.table_id, ids.partition_id, id}, bucket, server, stops);
   return stops;
 }
 

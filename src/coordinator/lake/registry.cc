@@ -25,8 +25,14 @@ int32_t bucket_count_for(const State& state, const TableState& table, const Tabl
   return table.registration.bucket_count_of(place->partition->registration);
 }
 
-// Leaves out the buckets of dropped partitions, so that the file does not grow without bound.
-Status keep_existing_buckets(const State& state, const TableState& table, LakeOffsets& offsets) {
+bool is_in(const std::set<PartitionId>& partitions, const TableBucket& bucket) {
+  return bucket.partition && partitions.contains(*bucket.partition);
+}
+
+// Leaves out the buckets of dropped partitions, so that the file does not grow without bound. Those that are
+// `kept` stay, or an undo would have their rows tiered twice.
+Status keep_existing_buckets(const State& state, const TableState& table, const std::set<PartitionId>& kept,
+                             LakeOffsets& offsets) {
   for (const auto& [bucket, offset] : offsets) {
     if (bucket.partition.has_value() == table.is_partitioned() && bucket.bucket.value >= 0 &&
         bucket.bucket.value < bucket_count_for(state, table, bucket)) {
@@ -34,7 +40,9 @@ Status keep_existing_buckets(const State& state, const TableState& table, LakeOf
     }
     return make_error(ErrorCode::kUnknownTableOrBucket, "table {} has no bucket {}", table.path, bucket);
   }
-  std::erase_if(offsets, [&](const auto& entry) { return !state.find_bucket(entry.first); });
+  std::erase_if(offsets, [&](const auto& entry) {
+    return !state.find_bucket(entry.first) && !is_in(kept, entry.first);
+  });
   return {};
 }
 
@@ -51,10 +59,17 @@ std::optional<int64_t> registered_id(const model::LakeTableNode& node) {
   return node.latest() != nullptr ? std::optional(node.latest()->id) : std::nullopt;
 }
 
-bool has_dropped_partition(const State& state, const std::optional<LakeSnapshot>& registered) {
-  return registered && std::ranges::any_of(registered->offsets, [&](const auto& entry) {
-           return entry.second > model::Offset(0) && !state.find_bucket(entry.first);
-         });
+bool has_dropped_partition(const State& state, const LakeOffsets& offsets,
+                           const std::set<PartitionId>& except) {
+  return std::ranges::any_of(offsets, [&](const auto& entry) {
+    return entry.second > model::Offset(0) && !state.find_bucket(entry.first) && !is_in(except, entry.first);
+  });
+}
+
+// Returns the dropped partitions that an earlier PREPARE has counted among the rows that only the lake has.
+std::set<PartitionId> noticed_partitions(const TableState& table) {
+  if (!table.lake) return {};
+  return {table.lake->kept_partitions.begin(), table.lake->kept_partitions.end()};
 }
 
 // A compaction has the offsets of the snapshot before it, so offsets alone do not reveal that a late commit
@@ -139,11 +154,12 @@ Status LakeRegistry::check_not_lower(TableId table, const std::optional<LakeSnap
                                      const LakeOffsets& offsets, bool is_complete) const {
   const TableState& found = *STROM_TRY(find(table));
   if (!registered) return {};
+  const std::set<PartitionId> kept = partitions_kept_in_lake(coordinator_.state(), table);
   for (const auto& [bucket, tiered] : registered->offsets) {
     const auto given = offsets.find(bucket);
     if (given == offsets.end() && !is_complete) continue;
     const model::Offset offset = given == offsets.end() ? model::Offset(0) : given->second;
-    if (offset >= tiered || !coordinator_.state().find_bucket(bucket)) continue;
+    if (offset >= tiered || (!coordinator_.state().find_bucket(bucket) && !is_in(kept, bucket))) continue;
     return make_error(ErrorCode::kInvalidUpdateVersion,
                       "table {}: lake offset {} of bucket {} is lower than {}, which snapshot {} covers; "
                       "another worker has tiered the table",
@@ -184,7 +200,8 @@ Task<Result<model::LakeRecord>> LakeRegistry::record(TableId table) {
 
 // The node names the file before any lake snapshot does. Metadata from a backup therefore never takes a later
 // commit for an interrupted round. Returns the file's name without its suffix.
-Task<Result<std::string>> LakeRegistry::note_prepared(TableId table, bool lake_only, LakePreparation how) {
+Task<Result<std::string>> LakeRegistry::note_prepared(TableId table, DroppedRows dropped,
+                                                      LakePreparation how) {
   const auto turn = co_await changing_.next();
   const TableState& found = *STROM_CO_TRY(find(table));
   const model::LakeTableNode before = found.lake.value_or(model::LakeTableNode());
@@ -201,7 +218,9 @@ Task<Result<std::string>> LakeRegistry::note_prepared(TableId table, bool lake_o
   after.add_prepared(
       {stem + ".offsets", losses, how.is_repair, removed.removal, removed.rows, false, how.drops_partitions});
   STROM_CHECK(after.find_prepared(stem + ".offsets") != nullptr, "the lake node does not name {}", stem);
-  if (lake_only || (before.lake_only_since == 0 && model::has_lake_only_rows(before, found.is_partitioned())))
+  after.kept_partitions.assign(dropped.kept.begin(), dropped.kept.end());
+  if (dropped.has_new ||
+      (before.lake_only_since == 0 && model::has_lake_only_rows(before, found.is_partitioned())))
     after.lake_only_since = after.prepared_count;
   if (how.removed) {
     after.removal = model::PreparedRemoval{how.removed->removal, how.removed->rows, after.prepared_count,
@@ -223,15 +242,25 @@ Task<Result<std::string>> LakeRegistry::prepare(TableId table, LakeOffsets offse
   if (how.merge_previous && registered)
     offsets.insert(registered->offsets.begin(), registered->offsets.end());
   const TableState* found = STROM_CO_TRY(find(table));
-  const size_t given = offsets.size();
-  STROM_CO_TRY(keep_existing_buckets(coordinator_.state(), *found, offsets));
-  const bool lake_only = how.has_lake_only_rows || offsets.size() < given ||
-                         has_dropped_partition(coordinator_.state(), registered);
+  const State& state = coordinator_.state();
+  DroppedRows dropped;
+  if (!how.is_repair) dropped.kept = partitions_kept_in_lake(state, table);
+  if (registered && !dropped.kept.empty()) {
+    std::ranges::copy_if(registered->offsets, std::inserter(offsets, offsets.end()),
+                         [&](const auto& entry) { return is_in(dropped.kept, entry.first); });
+  }
+  const std::set<PartitionId> noticed = noticed_partitions(*found);
+  dropped.has_new = how.has_lake_only_rows || has_dropped_partition(state, advanced, {}) ||
+                    (registered && has_dropped_partition(state, registered->offsets, noticed)) ||
+                    std::ranges::any_of(offsets, [&](const auto& entry) {
+                      return !state.find_bucket(entry.first) && !is_in(noticed, entry.first);
+                    });
+  STROM_CO_TRY(keep_existing_buckets(state, *found, dropped.kept, offsets));
   if (!how.losses) how.losses = lake_losses(*found);
   // The worker commits to the lake next, which may replace its files.
   STROM_CO_TRY(co_await coordinator_.permit_release({.stop = &stop_}));
   STROM_CO_TRY(co_await flush_logs(std::move(advanced)));
-  std::string stem = STROM_CO_TRY(co_await note_prepared(table, lake_only, how));
+  std::string stem = STROM_CO_TRY(co_await note_prepared(table, std::move(dropped), how));
   co_return co_await files.write(std::move(stem), std::move(offsets));
 }
 

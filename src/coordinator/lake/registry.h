@@ -61,6 +61,12 @@ class LakeRegistry {
     std::string read_error = {};
   };
 
+  // The rows of a prepared snapshot that only the lake has.
+  struct DroppedRows {
+    bool has_new = false;
+    std::set<PartitionId> kept = {};  // See LakeTableNode::kept_partitions.
+  };
+
   async::Task<Result<std::optional<model::LakeSnapshot>>> read_tiered(TableId table);
   Result<const TableState*> find(TableId table) const;
   Result<LakeOffsetsFiles> files_of(TableId table) const;
@@ -68,7 +74,7 @@ class LakeRegistry {
                          const model::LakeOffsets& offsets, bool is_complete) const;
   async::Task<Status> flush_logs(model::LakeOffsets offsets);
   async::Task<Result<model::LakeOffsets>> read_prepared(TableId table, std::string uri);
-  async::Task<Result<std::string>> note_prepared(TableId table, bool lake_only, LakePreparation how);
+  async::Task<Result<std::string>> note_prepared(TableId table, DroppedRows dropped, LakePreparation how);
   async::Task<Result<model::LakeOffsets>> checked_offsets(TableId table, model::LakeSnapshotEntry entry,
                                                           model::LakeTableNode node);
   async::Task<void> reload_replicas(TableId table);

@@ -8,6 +8,7 @@
 #include "coordinator/leader_rack.h"
 #include "coordinator/plan.h"
 #include "coordinator/rebalance/resize.h"
+#include "coordinator/replace/plan.h"
 #include "coordinator/rescale.h"
 #include "coordinator/schema_change.h"
 #include "coordinator/validation.h"
@@ -190,6 +191,7 @@ Result<Plan> alter_properties(const State& state, const Settings& settings, cons
   tell_table(state, altered, plan);
   plan.changes.push_back(PutTable{altered});
   reassign_standbys(state, altered, plan);
+  if (event.keep) keep_old_retention(state, table, altered, *event.keep, now, plan);
   return plan;
 }
 
@@ -224,6 +226,7 @@ Plan plan_alter_table(const State& state, const Settings& settings, const AlterT
               : sets_starts           ? plan_start_offsets(state, *table, event)
               : event.columns.empty() ? alter_properties(state, settings, *table, event, now)
                                       : alter_columns(state, settings, *table, event);
+  if (made.ok() && event.undo) made = plan_undo(state, settings, *table, event, *std::move(made), now);
   if (made.ok()) return std::move(*made);
   refused.reply = std::move(made).error();
   return refused;

@@ -1,6 +1,7 @@
 // Lake tables: registered snapshots, and when an expired partition may be dropped.
 #include "coordinator/lake/rules.h"
 #include "coordinator/plan.h"
+#include "coordinator/replace/plan.h"
 #include "model/node_paths.h"
 
 namespace strom::coordinator {
@@ -27,6 +28,9 @@ Plan plan_commit_lake_snapshot(const State& state, const CommitLakeSnapshot& eve
   plan.writes.push_back(
       metastore::Operation::put(model::node_paths::lake_table(event.table), to_buffer(event.next.to_json())));
   plan.changes.push_back(PutLakeTable{table->path, event.next});
+  const std::vector<model::PreparedOffsets>& prepared = event.next.prepared;
+  if (event.next.prepared_count != current.prepared_count && !prepared.empty() && prepared.back().is_repair)
+    note_lake_repair(state, event.table, plan);
   return plan;
 }
 

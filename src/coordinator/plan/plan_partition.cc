@@ -1,9 +1,12 @@
 // Partitions: create and drop.
+#include "base/contains.h"
 #include "coordinator/admission.h"
 #include "coordinator/assignment.h"
+#include "coordinator/auto_partition.h"
 #include "coordinator/election.h"
 #include "coordinator/leader_rack.h"
 #include "coordinator/plan.h"
+#include "coordinator/replace/plan.h"
 #include "model/node_paths.h"
 
 namespace strom::coordinator {
@@ -56,6 +59,12 @@ Status check_time(const TableState& table, const model::ResolvedPartition& parti
   if (partition.find(key) == nullptr || table.schema.find(key)->type.root == model::TypeRoot::kDate)
     return {};
   return model::validate_auto_partition_time(options, model::TimeZone(), partition, now);
+}
+
+// An ALTER or an undo may have prolonged the retention since the expiry was queued.
+bool is_due(const TableState& table, const std::string& name, Timestamp now) {
+  return name == model::kHistoricalPartition ||
+         contains(expired_partitions(table, table.registration.properties, now), name);
 }
 
 struct NewPartition {
@@ -117,6 +126,7 @@ Plan plan_create_partition(const State& state, const Settings& settings, const C
     leaders.push_back({{event.path, made->name}, bucket, replicas, elected});
     partition.buckets[bucket_id] = {replicas, std::move(elected)};
   }
+  note_reused_names(state, table_id, {made->name}, std::nullopt, plan);
   plan.writes.push_back(Operation::create(node_paths::partition(event.path, made->name),
                                           to_buffer(partition.registration.to_json())));
   plan.changes.push_back(SetNextIds{state.next_table_id, id.value + 1});
@@ -158,7 +168,12 @@ Plan plan_drop_partition(const State& state, const Settings& settings, const Dro
                             model::kLakeHistoricalPartitionKey);
     return plan;
   }
-  if (event.expiry && !may_expire(**table, partition, *event.expiry, now)) return plan;
+  if (event.expiry &&
+      !(is_due(**table, partition.name, now) && may_expire(**table, partition, *event.expiry, now)))
+    return plan;
+  std::optional<ReplacementState> keeper = keeper_of(state, **table, partition, event, now);
+  // No client waits for an expiry, so one that could not be undone waits for the record's deadline.
+  if (keeper && event.expiry && !is_ready_to_keep(**table, partition, keeper->seal, now)) return plan;
   const PartitionId id = partition.registration.partition_id;
   plan.writes.push_back(Operation::remove_tree(node_paths::partition(event.path, partition.name)));
   plan.changes.push_back(ErasePartition{event.path, partition.name});
@@ -166,6 +181,11 @@ Plan plan_drop_partition(const State& state, const Settings& settings, const Dro
   for (const auto& [server, registration] : state.servers) news.servers.push_back(server);
   news.update.dropped_partitions.push_back({(*table)->id(), partition.name, id});
   if (!news.servers.empty()) plan.sends.push_back(std::move(news));
+  if (keeper) {
+    keep_partition(state, **table, partition, *keeper, now, plan);
+    put_replacement(state, *std::move(keeper), plan);
+    return plan;
+  }
   begin_deletion(state, (*table)->id(), id, partition.buckets, plan);
   add_snapshots_to_garbage(settings, **table, &partition, plan);
   return plan;

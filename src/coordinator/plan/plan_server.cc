@@ -38,6 +38,10 @@ void stop_left_over(const State& state, ServerId server, Plan& plan) {
   }
   for (const auto& [id, dropped] : state.dropped)
     std::ranges::move(closing_stops(dropped.table, server), std::back_inserter(stop.replicas));
+  for (const auto& [id, replacement] : state.replacements) {
+    for (const auto& [name, partition] : replacement.partitions)
+      std::ranges::move(closing_stops(partition, server), std::back_inserter(stop.replicas));
+  }
   if (!stop.replicas.empty()) plan.sends.push_back(std::move(stop));
 }
 

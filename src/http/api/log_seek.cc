@@ -53,9 +53,10 @@ class LogSeek {
   }
 
  private:
-  // A bucket that did not exist when the cursor was made is read from its start. Only topics gain buckets.
+  // A bucket that did not exist when the cursor was made is read from its start. Topics gain buckets, and an
+  // undo brings back a partition with an old ID.
   bool is_new(const model::TableBucket& key) const {
-    if (key.partition) return *key.partition > query_.cursor.newest_partition;
+    if (key.partition && *key.partition > query_.cursor.newest_partition) return true;
     return query_.cursor.next.size() < kMaxCursorBuckets;
   }
 

@@ -2,6 +2,7 @@
 #include "admin/lake_worker.h"
 #include "admin/new_table.h"
 #include "admin/property_hints.h"
+#include "admin/replacement_notices.h"
 #include "base/display_text.h"
 #include "client/truncation.h"
 #include "http/api/json_body.h"
@@ -89,6 +90,7 @@ ApiTask drop_partition(ApiCall& call) {
   const auto partition = STROM_CO_TRY(model::ResolvedPartition::from_name(table.partition_keys, name));
   const bool purge = STROM_CO_TRY(call.choice("purge", {"false", "true"})) == "true";
   client::Connection& connection = *STROM_CO_TRY(co_await call.session.connection(call.deadline));
+  Json response = Json::object({{"partition", name}});
   std::vector<std::string> warnings;
   if (purge && table.options.lake_enabled) {
     const auto until =
@@ -98,15 +100,16 @@ ApiTask drop_partition(ApiCall& call) {
     if (!purged.dropped && purged.lake_rows == 0)
       warnings.emplace_back("neither the servers nor the lake have the partition");
   } else {
-    auto cluster = STROM_CO_TRY(co_await call.admin());
-    std::string notice = STROM_CO_TRY(co_await cluster.drop_partition_with_notice(
-        table.path, partition.spec(), client::IfMissing::kFail, call.deadline));
-    if (!notice.empty()) warnings.push_back(std::move(notice));
+    client::PartitionDrop drop = STROM_CO_TRY(co_await client::drop_partition(
+        connection, table.path, partition.spec(), {.purge = purge}, call.deadline));
+    if (!drop.warning.empty()) warnings.push_back(std::move(drop.warning));
+    if (drop.removed) response["undo"] = admin::replacement_notice(*drop.removed);
     auto warning = co_await client::kept_rows_warning(connection, table, "repeat the request with purge=true",
                                                       call.deadline);
     if (warning) warnings.push_back(*std::move(warning));
   }
-  co_return Json::object({{"partition", name}, {"warnings", warnings}});
+  response["warnings"] = warnings;
+  co_return response;
 }
 
 ApiTask start_sync(ApiCall& call) {

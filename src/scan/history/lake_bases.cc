@@ -137,7 +137,8 @@ Result<bool> LakeBases::has_unnoticed_drop() const {
   const model::TableInfo& table = parts_.request().table;
   if (!table.is_partitioned()) return false;
   const auto partitions = STROM_TRY(parts_.source().ask(&client::Admin::list_all_partitions, table.path));
-  std::set<std::optional<model::PartitionId>> existing;
+  const std::vector<model::PartitionId>& noticed = record_.node.kept_partitions;
+  std::set<std::optional<model::PartitionId>> existing(noticed.begin(), noticed.end());
   for (const client::PartitionInfo& partition : partitions) existing.insert(partition.id);
   return std::ranges::any_of(record_.offsets,
                              [&](const auto& entry) { return !existing.contains(entry.first.partition); });

@@ -32,6 +32,13 @@ void add_audit_drop_options(auth::AuditFields& fields, const Request& request) {
     if (request.has_table_id()) fields.emplace_back("table_id", std::to_string(request.table_id()));
     if (request.accept_loss()) fields.emplace_back("accept_loss", "true");
   }
+  if constexpr (requires { request.strom_purge(); }) {
+    if (request.strom_purge()) fields.emplace_back("purge", "true");
+  }
+  if constexpr (std::is_same_v<Request, proto::UndoReplacementRequest>) {
+    fields.emplace_back("replacement", std::to_string(request.id()));
+    if (request.accept_loss()) fields.emplace_back("accept_loss", "true");
+  }
   if constexpr (std::is_same_v<Request, proto::PurgeTableRequest>) {
     if (request.has_table_id()) fields.emplace_back("table_id", std::to_string(request.table_id()));
     if (request.has_protect_ms()) fields.emplace_back("protect_ms", std::to_string(request.protect_ms()));
@@ -100,7 +107,7 @@ bool is_audited(const rpc::ApiRow& row) {
          (operation == kWrite && resource == rpc::Resource::kCluster) ||
          row.key == rpc::ApiKey::kCreatePartition || row.key == rpc::ApiKey::kDropPartition ||
          row.key == rpc::ApiKey::kPurgeRows || row.key == rpc::ApiKey::kLakeSync ||
-         row.key == rpc::ApiKey::kAbortTransaction;
+         row.key == rpc::ApiKey::kAbortTransaction || row.key == rpc::ApiKey::kUndoReplacement;
 }
 
 auth::AuditFields audit_fields(rpc::ApiKey api, const Slice& body) {
@@ -114,6 +121,8 @@ auth::AuditFields audit_fields(rpc::ApiKey api, const Slice& body) {
       {kDropTable, add_audit_subject<proto::DropTableRequest>},
       {kUndropTable, add_audit_subject<proto::UndropTableRequest>},
       {kPurgeTable, add_audit_subject<proto::PurgeTableRequest>},
+      {kUndoReplacement, add_audit_subject<proto::UndoReplacementRequest>},
+      {kPurgeReplacements, add_audit_subject<proto::PurgeReplacementsRequest>},
       {kCreateView, add_audit_subject<proto::CreateViewRequest>},
       {kDropView, add_audit_subject<proto::DropViewRequest>},
       {kCreatePartition, add_audit_subject<proto::CreatePartitionRequest>},

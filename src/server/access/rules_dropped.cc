@@ -1,7 +1,10 @@
-// Access rules of the requests about dropped tables. ACLs are by name, so those of the table still apply.
+// Access rules of the requests about dropped tables and partitions. ACLs are by name, so those of the table
+// still apply.
+#include "coordinator/replace/plan.h"
 #include "rpc/proto/dropped.pb.h"
 #include "server/access/guard.h"
 #include "server/convert/names.h"
+#include "server/metadata/dynamic_options.h"
 
 namespace strom::server {
 
@@ -48,6 +51,53 @@ Task<rpc::Response> guard_purge(GuardedCall call) {
   co_return co_await call.pass();
 }
 
+Task<rpc::Response> guard_list_replacements(GuardedCall call) {
+  auto request = STROM_CO_TRY(rpc::parse_message<proto::ListReplacementsRequest>(call.body));
+  if (request.has_table_path()) STROM_CO_TRY(call.require(Resource::table(table_path(request.table_path()))));
+  auto response = STROM_CO_TRY(co_await call.ask<proto::ListReplacementsResponse>(std::move(request)));
+  erase_entries(*response.mutable_replacements(), [&call](const proto::PbReplacement& replacement) {
+    return !call.allows(Resource::table(table_path(replacement.table_path())));
+  });
+  co_return rpc::reply(response);
+}
+
+// Returns the rights of the statement that made the record. An undo's record has the kind of the undone one,
+// which a repeated request no longer finds.
+Task<Result<std::vector<auth::Operation>>> rights_for_undo(Home& home, model::TablePath path,
+                                                           model::ReplacementId id) {
+  using enum auth::Operation;
+  const auto active = home.coordinator;
+  if (active == nullptr) co_return no_coordinator();
+  STROM_CO_TRY(co_await active->until_leads());
+  for (const auto& [number, replacement] : active->state().replacements) {
+    const model::Replacement& record = replacement.record;
+    if (record.path != path || (record.id != id && record.undoes != id)) continue;
+    if (record.kind == model::Replacement::Kind::kAlter) co_return std::vector{kAlter};
+    if (!home.options->current().get(option::kRemovalNeedsDrop)) co_return std::vector{kWrite};
+    co_return std::vector{kWrite, kDrop};
+  }
+  // The request must not go on, because the record may be made meanwhile.
+  co_return coordinator::no_replacement(path, id);
+}
+
+Task<rpc::Response> guard_undo(GuardedCall call) {
+  const auto request = STROM_CO_TRY(rpc::parse_message<proto::UndoReplacementRequest>(call.body));
+  const model::TablePath path = table_path(request.table_path());
+  STROM_CO_TRY(call.require(Resource::table(path)));
+  const auto find = [path, id = model::ReplacementId(request.id())](Home& home) {
+    return rights_for_undo(home, path, id);
+  };
+  for (const auth::Operation needed : STROM_CO_TRY(co_await call.services.home(find)))
+    STROM_CO_TRY(call.require(Resource::table(path), needed));
+  co_return co_await call.pass();
+}
+
+Task<rpc::Response> guard_purge_replacements(GuardedCall call) {
+  const auto request = STROM_CO_TRY(rpc::parse_message<proto::PurgeReplacementsRequest>(call.body));
+  STROM_CO_TRY(call.require(Resource::table(table_path(request.table_path()))));
+  co_return co_await call.pass();
+}
+
 }  // namespace
 
 void add_dropped_rules(AccessRules& rules) {
@@ -55,6 +105,9 @@ void add_dropped_rules(AccessRules& rules) {
   rules[kListDroppedTables] = guard_list_dropped;
   rules[kUndropTable] = guard_undrop;
   rules[kPurgeTable] = guard_purge;
+  rules[kListReplacements] = guard_list_replacements;
+  rules[kUndoReplacement] = guard_undo;
+  rules[kPurgeReplacements] = guard_purge_replacements;
 }
 
 }  // namespace strom::server

@@ -110,7 +110,9 @@ bool Descriptors::note_write(const Operation& write) {
   const bool removes = write.kind == Operation::Kind::kDelete || write.kind == Operation::Kind::kDeleteTree;
   // The dynamic configuration may change the locations. A restore must know the IDs of a table that is being
   // restored, since its directories exist already.
+  // An undo ends a replacement's record, and brings back partitions that the index counts as dropped.
   if (write.path == node_paths::kDynamicConfig || write.path == node_paths::kIdentities ||
+      (removes && write.path.starts_with(node_paths::kReplacements)) ||
       (!removes && write.path.starts_with(node_paths::garbage("table-")))) {
     index_changed_ = true;
     return true;

@@ -119,6 +119,7 @@ Result<std::string> TableRebase::lake_node(std::string_view text) const {
     if (entry.readable_file) entry.readable_file = STROM_TRY(file(*entry.readable_file));
   }
   node.inline_offsets = offsets(node.inline_offsets);
+  node.kept_partitions.clear();
   return node.to_json();
 }
 

@@ -1,11 +1,15 @@
 // ALTER_TABLE: the options or the columns of a table. STROM_PURGE_ROWS: the time of its latest purge.
+#include <algorithm>
+
 #include "base/contains.h"
+#include "coordinator/auto_partition.h"
 #include "rpc/proto/table.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/column_changes.h"
 #include "server/convert/names.h"
 #include "server/coordinator/ingest_worker.h"
-#include "server/coordinator/submit.h"
+#include "server/coordinator/replacement_apis.h"
+#include "server/coordinator/system_database.h"
 #include "server/core/handlers.h"
 
 namespace strom::server {
@@ -49,23 +53,48 @@ Result<coordinator::AlterTable> alteration(const proto::AlterTableRequest& reque
   return event;
 }
 
+bool may_expire_partitions(const coordinator::AlterTable& event) {
+  return std::ranges::any_of(event.set, coordinator::is_auto_partition_option,
+                             &model::Properties::Entry::first) ||
+         std::ranges::any_of(event.reset, coordinator::is_auto_partition_option);
+}
+
+Task<Result<Replacements::Removed>> alter_and_keep(Home& home, coordinator::AlterTable event,
+                                                   DropRequest::Mode mode, std::string client) {
+  const auto replacements = home.replacements;
+  if (replacements == nullptr) co_return why_no_coordinator(home.metastore);
+  STROM_CO_TRY(check_spares_system_database(event));
+  const auto submit_it = [&home, client](coordinator::AlterTable prepared) {
+    return submit_at_home(home, std::move(prepared), client);
+  };
+  co_return co_await replacements->alter(std::move(event), mode, submit_it);
+}
+
 Task<Result<proto::AlterTableResponse>> alter(Services& services, std::string client,
                                               proto::AlterTableRequest request) {
   auto event = STROM_CO_TRY(alteration(request));
   if (request.has_strom_worker())
     STROM_CO_TRY(co_await check_ingest_worker(services, request.strom_worker()));
-  if (!event.set.empty() || !event.reset.empty() || !event.columns.empty() || event.rescale) {
+  proto::AlterTableResponse response;
+  if (event.set.empty() && event.reset.empty() && event.columns.empty() && !event.rescale) co_return response;
+  if (may_expire_partitions(event)) {
+    const auto mode = request.strom_keep() ? DropRequest::Mode::kKeep : DropRequest::Mode::kUnspecified;
+    const auto work = [event, mode, client](Home& home) { return alter_and_keep(home, event, mode, client); };
+    const Replacements::Removed removed = STROM_CO_TRY(co_await services.home(work));
+    if (removed && request.strom_keep()) *response.mutable_strom_removed() = *removed;
+  } else {
     STROM_CO_TRY(co_await submit(services, std::move(event), std::move(client)));
-    ++*services.facts().table_changes;  // The response may overtake UPDATE_METADATA.
   }
-  co_return proto::AlterTableResponse();
+  ++*services.facts().table_changes;  // The response may overtake UPDATE_METADATA.
+  co_return response;
 }
 
 Task<Result<proto::PurgeRowsResponse>> submit_row_purge(Services& services, std::string client,
                                                         proto::PurgeRowsRequest request) {
   coordinator::AlterTable event{.path = table_path(request.table_path()), .purges = true};
   STROM_CO_TRY(event.path.validate());
-  STROM_CO_TRY(co_await submit(services, std::move(event), std::move(client)));
+  STROM_CO_TRY(co_await submit(services, event, std::move(client)));
+  STROM_CO_TRY(co_await release_kept_rows(services, event.path, std::nullopt));
   co_return proto::PurgeRowsResponse();
 }
 

@@ -1,6 +1,7 @@
 // What the coordinator changes.
 #include "server/coordinator/attach_table.h"
 #include "server/coordinator/dropped_apis.h"
+#include "server/coordinator/replacement_apis.h"
 #include "server/coordinator/truncate_log.h"
 #include "server/coordinator/view_apis.h"
 #include "server/core/handlers.h"
@@ -18,6 +19,7 @@ void serve_coordinator_apis(rpc::Dispatcher& dispatcher, Services& services) {
   serve_alter_table(dispatcher, services);
   serve_drop_table(dispatcher, services);
   serve_dropped_tables(dispatcher, services);
+  serve_replacements(dispatcher, services);
   serve_view_changes(dispatcher, services);
   serve_create_partition(dispatcher, services);
   serve_drop_partition(dispatcher, services);

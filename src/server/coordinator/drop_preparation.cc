@@ -42,6 +42,8 @@ Task<Result<DropPreparation::Sizes>> DropPreparation::measure_on(ServerId server
     for (const proto::PbReplicaStatus& replica : response.replicas()) {
       sizes.local += replica.local_log_bytes() + replica.kv_bytes();
       sizes.remote += replica.remote_log_bytes();
+      if (replica.has_rows() && replica.role() == "leader")
+        sizes.rows[table_bucket(replica.bucket())] = replica.rows();
     }
   }
   co_return sizes;
@@ -53,9 +55,10 @@ Task<void> DropPreparation::measure(coordinator::KeepDropped& keep) {
   if (table == nullptr) co_return;
   Buckets replicas;
   Sizes total;
-  bool is_known = true;
+  size_t buckets = 0;
   coordinator::each_bucket_of(*table, [&](const TableBucket& name, const BucketState& bucket) {
-    is_known = false;
+    if (!drops(name)) return;
+    ++buckets;
     if (!bucket.snapshots.empty()) total.remote += static_cast<int64_t>(bucket.snapshots.back().bytes);
     for (const ServerId server : bucket.replicas) {
       if (state.is_reachable(server)) replicas[server].push_back(name);
@@ -63,12 +66,18 @@ Task<void> DropPreparation::measure(coordinator::KeepDropped& keep) {
   });
   std::vector<Task<Result<Sizes>>> calls;
   calls.reserve(replicas.size());
-  for (auto& [server, buckets] : replicas) calls.push_back(measure_on(server, std::move(buckets)));
+  for (auto& [server, of_server] : replicas) calls.push_back(measure_on(server, std::move(of_server)));
+  bool is_known = buckets == 0;
   for (const Result<Sizes>& sizes : co_await async::when_all(scope_.loop(), std::move(calls))) {
     if (!sizes.ok()) continue;
     is_known = true;
     total.local += sizes->local;
     total.remote += sizes->remote;
+    total.rows.insert(sizes->rows.begin(), sizes->rows.end());
+  }
+  if (total.rows.size() == buckets) {
+    keep.rows = 0;
+    for (const auto& [bucket, rows] : total.rows) keep.rows += rows;
   }
   if (!is_known) co_return;
   keep.local_bytes = total.local;
@@ -78,10 +87,10 @@ Task<void> DropPreparation::measure(coordinator::KeepDropped& keep) {
 DropPreparation::Buckets DropPreparation::unsealed() const {
   Buckets found;
   const coordinator::TableState* table = coordinator_.state().find_table(table_);
-  if (table == nullptr || (!partition_ && !coordinator::needs_drop_seal(coordinator_.state(), *table)))
+  if (table == nullptr || (!seals_for_lake_ && !coordinator::needs_drop_seal(coordinator_.state(), *table)))
     return found;
   coordinator::each_bucket_of(*table, [&](const TableBucket& name, const BucketState& bucket) {
-    if (partition_ && name.partition != partition_) return;
+    if (!drops(name)) return;
     const model::LeaderAndIsr& now = bucket.leadership;
     const auto sealed = sealed_.find(name);
     if (sealed != sealed_.end() && sealed->second == now.leader_epoch) return;
@@ -120,7 +129,9 @@ Task<void> DropPreparation::seal(Buckets buckets, Millis duration) {
 Task<void> DropPreparation::run(coordinator::KeepDropped& keep) {
   keep.seal.valid_until = home_.now() + kDropSealUsableFor.count();
   const async::Instant limit = scope_.loop().now() + kDropUploadTimeout;
-  for (Buckets open = unsealed(); !open.empty() && scope_.loop().now() < limit && !scope_.stopping();
+  const coordinator::TableState* table = coordinator_.state().find_table(table_);
+  const bool waits = table != nullptr && coordinator::needs_drop_seal(coordinator_.state(), *table);
+  for (Buckets open = unsealed(); waits && !open.empty() && scope_.loop().now() < limit && !scope_.stopping();
        open = unsealed()) {
     co_await seal(std::move(open), kDropSealDuration);
     if (!unsealed().empty()) co_await async::sleep_for(scope_.loop(), kDropUploadPoll, &scope_.stop_source());
@@ -130,6 +141,7 @@ Task<void> DropPreparation::run(coordinator::KeepDropped& keep) {
 }
 
 Task<bool> DropPreparation::seal_within(model::LakeOffsets tiered) {
+  seals_for_lake_ = true;
   co_await seal(unsealed(), kDropSealDuration);
   const auto is_tiered = [&](const auto& end) {
     return end.second <= (tiered.contains(end.first) ? tiered.at(end.first) : model::Offset(0));

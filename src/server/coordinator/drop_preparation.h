@@ -5,6 +5,7 @@
 #pragma once
 
 #include <functional>
+#include <set>
 
 #include "model/lake_snapshot.h"
 #include "rpc/channel.h"
@@ -16,19 +17,21 @@ using ServerChannels = std::function<rpc::Channel&(model::ServerId)>;
 
 class DropPreparation {
  public:
-  // The references outlive it. With `partition`, only that partition is dropped.
+  // The references outlive it. With `partitions`, only those are dropped.
   DropPreparation(const Services& home, const coordinator::Coordinator& coordinator,
                   const ServerChannels& channels, model::TableId table, async::TaskScope& scope,
-                  std::optional<model::PartitionId> partition = std::nullopt)
+                  std::set<model::PartitionId> partitions = {})
       : home_(home),
         coordinator_(coordinator),
         channels_(channels),
         table_(table),
         scope_(scope),
-        partition_(partition) {}
+        partitions_(std::move(partitions)) {}
 
   // Sets the sizes and the seal, as far as the servers respond within about ten seconds.
   async::Task<void> run(coordinator::KeepDropped& keep);
+  // Sets only the sizes.
+  async::Task<void> measure(coordinator::KeepDropped& keep);
   // Seals the buckets that are still open, and returns whether all are sealed and end within `tiered`.
   async::Task<bool> seal_within(model::LakeOffsets tiered);
   // Lets the leaders take writes again, after a drop that has failed.
@@ -39,9 +42,12 @@ class DropPreparation {
   struct Sizes {
     int64_t local = 0;
     int64_t remote = 0;
+    std::map<model::TableBucket, int64_t> rows = {};  // as the leaders count them
   };
 
-  async::Task<void> measure(coordinator::KeepDropped& keep);
+  bool drops(const model::TableBucket& bucket) const {
+    return partitions_.empty() || (bucket.partition && partitions_.contains(*bucket.partition));
+  }
   async::Task<Result<Sizes>> measure_on(model::ServerId server, std::vector<model::TableBucket> buckets);
   async::Task<Status> seal_on(model::ServerId server, std::vector<model::TableBucket> buckets,
                               Millis duration);
@@ -54,7 +60,8 @@ class DropPreparation {
   const ServerChannels& channels_;
   const model::TableId table_;
   async::TaskScope& scope_;
-  const std::optional<model::PartitionId> partition_;
+  const std::set<model::PartitionId> partitions_;
+  bool seals_for_lake_ = false;
   std::map<model::TableBucket, model::LeaderEpoch> sealed_;
   model::LakeOffsets ends_;  // The logs ended here when they were sealed.
 };

@@ -52,6 +52,10 @@ bool leaves_lake_table(const coordinator::TableState& table) {
 
 }  // namespace
 
+Millis drop_keep_time(const Options& options) {
+  return std::min<Millis>(options.get(option::kDropKeepTime), kLongestKeepTime);
+}
+
 Error no_dropped_table(const TablePath& path, std::optional<TableId> id) {
   return make_error(ErrorCode::kTableNotExist,
                     "dropped table {}{} not found; `strom table list --dropped` shows those that are kept",
@@ -92,7 +96,7 @@ Task<Result<DroppedTables::Entries>> DroppedTables::drop_table(TablePath path, D
     co_return make_error(ErrorCode::kInvalidConfig, "a drop cannot both purge and protect table {}", path);
   STROM_CO_TRY(co_await coordinator_.until_leads());
   const Options& options = coordinator_.settings().options;
-  const Millis keep_time = std::min<Millis>(options.get(option::kDropKeepTime), kLongestKeepTime);
+  const Millis keep_time = drop_keep_time(options);
   const coordinator::TableState* table = coordinator_.state().find_table(path);
   const bool has_lake = table != nullptr && leaves_lake_table(*table);
   const bool deletes =

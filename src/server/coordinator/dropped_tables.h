@@ -49,9 +49,6 @@ class DroppedTables {
   // These return the dropped tables, and have the errors of their events.
   async::Task<Result<Entries>> drop_table(model::TablePath path, DropRequest request);
   async::Task<Result<Entries>> drop_database(std::string name, bool cascade, DropRequest request);
-  // First tiers a primary-key partition that has rows in the lake. If that fails or takes ten seconds, it
-  // drops the partition anyway and returns a warning. Otherwise the string is empty.
-  async::Task<Result<std::string>> drop_partition(coordinator::DropPartition event, std::string client);
   // By name, and then the latest drop first.
   Entries list(const std::optional<std::string>& database) const;
   // These have the contracts of client/dropped_tables.h.
@@ -70,9 +67,6 @@ class DroppedTables {
   async::Task<Result<bool>> purge_entry(model::TableId id, std::string client);
   async::Task<void> keep_expiring();
   model::Timestamp now() const { return home_.now(); }
-  // tiered_drop.cc
-  async::Task<Status> tier_to_end(model::TablePath path, model::PartitionId partition,
-                                  DropPreparation& preparation);
   // undrop.cc
   async::Task<Status> attach(coordinator::UndropTable event, std::string client);
   async::Task<Result<UndropOutcome>> await_leaders(UndropOutcome outcome, bool accept_loss,
@@ -89,6 +83,8 @@ class DroppedTables {
   async::TaskScope scope_;
 };
 
+// Returns strom.drop.keep-time, limited so that no deadline overflows.
+Millis drop_keep_time(const Options& options);
 // Returns kTableNotExist for a name, or a name and an ID, that has no entry.
 Error no_dropped_table(const model::TablePath& path, std::optional<model::TableId> id);
 

@@ -43,6 +43,8 @@ async::Task<Status> admit_mirror_mark(Home& home, coordinator::CreateTable& even
   co_return pipelines->admit_mark(event);
 }
 
+}  // namespace
+
 async::Task<Status> submit_at_home(Home& home, coordinator::Event event, std::string client) {
   const auto coordinator = home.coordinator;
   if (coordinator == nullptr) co_return why_no_coordinator(home.metastore);
@@ -91,8 +93,6 @@ async::Task<Status> submit_at_home(Home& home, coordinator::Event event, std::st
   }
   co_return co_await coordinator->submit(std::move(event), std::move(client));
 }
-
-}  // namespace
 
 Error why_no_coordinator(const metastore::Metastore& store) {
   const metastore::StoreStatus status = store.status();

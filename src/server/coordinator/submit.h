@@ -11,6 +11,8 @@ namespace strom::server {
 
 // kNotCoordinatorLeader when this process has no coordinator. `client` is the address that the log names.
 async::Task<Status> submit(Services& services, coordinator::Event event, std::string client = {});
+// It is the part of that on the home shard, which does not protect the system database.
+async::Task<Status> submit_at_home(Home& home, coordinator::Event event, std::string client);
 
 // Returns no_coordinator(), or names the metadata store if that keeps this process from becoming active.
 Error why_no_coordinator(const metastore::Metastore& store);

@@ -1,3 +1,4 @@
+// The part of Replacements that drops a partition.
 // Queries read a dropped partition from the lake, so deleted rows and old values would return unless the lake
 // has the partition's whole changelog.
 #include <algorithm>
@@ -5,7 +6,7 @@
 #include "base/logging.h"
 #include "coordinator/lake/lake.h"
 #include "coordinator/lake/rules.h"
-#include "server/coordinator/dropped_tables.h"
+#include "server/coordinator/replacements.h"
 
 namespace strom::server {
 
@@ -17,22 +18,29 @@ constexpr std::chrono::seconds kLastTieringTimeout(10);
 constexpr async::Duration kLastTieringPoll = std::chrono::milliseconds(20);
 constexpr int32_t kLastTieringAttempts = 3;
 
-// Returns null unless the event names an existing partition of a primary-key table with a lake.
-const coordinator::PartitionState* keyed_lake_partition(const coordinator::State& state,
-                                                        const coordinator::DropPartition& event) {
-  const coordinator::TableState* table = state.find_table(event.path);
-  if (table == nullptr || !coordinator::is_lake_table(*table) || table->schema.primary_key().empty())
-    return nullptr;
+// Returns an empty string unless the event names a valid partition of an existing table.
+std::string dropped_partition_name(const coordinator::TableState* table,
+                                   const coordinator::DropPartition& event) {
+  if (table == nullptr || !table->is_partitioned()) return "";
   const auto resolved = model::resolve_partition(event.path, table->registration.partition_keys, event.spec,
                                                  model::PartitionUse::kExisting);
-  const auto found = resolved.ok() ? table->partitions.find(resolved->name()) : table->partitions.end();
-  return found == table->partitions.end() ? nullptr : &found->second;
+  return resolved.ok() ? resolved->name() : "";
+}
+
+std::string warn_of_untiered_drop(const coordinator::DropPartition& event, const Error& reason) {
+  log_warn("coordinator",
+           "dropped a partition before its last changes were tiered table={} partition={} reason={}",
+           event.path, event.spec.to_string(), reason.message);
+  return fmt::format(
+      "partition {} of {} was dropped before its last changes were tiered, so queries may return "
+      "deleted rows and old values until it is purged: {}",
+      event.spec.to_string(), event.path, reason.message);
 }
 
 }  // namespace
 
-Task<Status> DroppedTables::tier_to_end(model::TablePath path, model::PartitionId partition,
-                                        DropPreparation& preparation) {
+Task<Status> Replacements::tier_to_end(model::TablePath path, model::PartitionId partition,
+                                       DropPreparation& preparation) {
   using enum model::TieringState;
   const async::Deadline limit = scope_.deadline_after(kLastTieringTimeout);
   const int32_t failures = STROM_CO_TRY(lake_.overview(path)).tables.at(0).tiering.failures;
@@ -59,35 +67,57 @@ Task<Status> DroppedTables::tier_to_end(model::TablePath path, model::PartitionI
                        kLastTieringTimeout.count());
 }
 
-Task<Result<std::string>> DroppedTables::drop_partition(coordinator::DropPartition event,
-                                                        std::string client) {
+Task<Result<Replacements::PartitionDrop>> Replacements::drop_partition(coordinator::DropPartition event,
+                                                                       Mode mode, std::string client) {
   STROM_CO_TRY(co_await coordinator_.until_leads());
-  const coordinator::PartitionState* partition = keyed_lake_partition(coordinator_.state(), event);
-  if (partition == nullptr || !coordinator_.check(event).ok()) {
-    STROM_CO_TRY(co_await coordinator_.submit(std::move(event), std::move(client)));
-    co_return std::string();
+  const coordinator::TableState* table = coordinator_.state().find_table(event.path);
+  const std::string name = dropped_partition_name(table, event);
+  const coordinator::ReleaseReplacements purge{name.empty() ? model::TableId(-1) : table->id(), std::nullopt,
+                                               name};
+  Result<PartitionDrop> dropped = PartitionDrop();
+  if (!name.empty() && table->partitions.contains(name) && coordinator_.check(event).ok()) {
+    dropped = co_await prepare_and_drop(std::move(event), name, wants_undo(mode), client);
+  } else {
+    // No partition has this ID, so one that is created meanwhile is not deleted without being kept.
+    if (wants_undo(mode) && (name.empty() || !table->partitions.contains(name)))
+      event.id = model::PartitionId(-1);
+    if (const Status done = co_await coordinator_.submit(std::move(event), client); !done.ok())
+      dropped = done.error();
   }
-  const model::PartitionId id = partition->registration.partition_id;
-  const model::TableId table = partition->registration.table_id;
-  DropPreparation preparation(home_, coordinator_, channels_, table, scope_, id);
-  const Status tiered = co_await tier_to_end(event.path, id, preparation);
+  if (mode != Mode::kPurge || (!dropped.ok() && dropped.code() != ErrorCode::kPartitionNotExists))
+    co_return dropped;
+  const Listed released = STROM_CO_TRY(co_await release(purge, std::move(client)));
+  co_return dropped.ok() || released.empty() ? dropped : PartitionDrop();
+}
+
+// The partition exists at the call.
+Task<Result<Replacements::PartitionDrop>> Replacements::prepare_and_drop(coordinator::DropPartition event,
+                                                                         std::string name, bool keeps,
+                                                                         std::string client) {
+  const coordinator::TableState& table = *coordinator_.state().find_table(event.path);
+  const model::PartitionId id = table.partitions.at(name).registration.partition_id;
+  const proto::PbReplacement removal =
+      describe_removal(table, model::Replacement::Kind::kDropPartition, {name});
+  DropPreparation preparation = prepare(table.id(), {id});
+  Status tiered;
+  if (coordinator::is_lake_table(table) && table.schema.has_primary_key())
+    tiered = co_await tier_to_end(event.path, id, preparation);
+  coordinator::KeepReplaced keep;
+  if (keeps) {
+    keep = begin_keeping();
+    co_await (removal.has_obstacle() ? preparation.measure(keep.how) : preparation.run(keep.how));
+    if (!removal.has_obstacle()) event.keep = keep;
+  }
   if (scope_.stopping()) co_return no_coordinator();  // The client repeats the request at the next one.
   // Other requests may have dropped the partition meanwhile, and created another of its name.
   event.id = id;
   const bool may_be_missing = std::exchange(event.ignore_if_missing, false);
   const Status dropped = co_await coordinator_.submit(event, std::move(client));
   if (!dropped.ok()) co_await preparation.undo();
-  if (!dropped.ok() && may_be_missing && dropped.error().code == ErrorCode::kPartitionNotExists)
-    co_return std::string();
+  if (may_be_missing && dropped.code() == ErrorCode::kPartitionNotExists) co_return PartitionDrop();
   STROM_CO_TRY(dropped);
-  if (tiered.ok()) co_return std::string();
-  log_warn("coordinator",
-           "dropped a partition before its last changes were tiered table={} partition={} reason={}",
-           event.path, event.spec.to_string(), tiered.error().message);
-  co_return fmt::format(
-      "partition {} of {} was dropped before its last changes were tiered, so queries may return "
-      "deleted rows and old values until it is purged: {}",
-      event.spec.to_string(), event.path, tiered.error().message);
+  co_return PartitionDrop{tiered.ok() ? "" : warn_of_untiered_drop(event, tiered.error()),
+                          keeps ? complete_removal(removal, keep) : std::nullopt};
 }
 
 }  // namespace strom::server

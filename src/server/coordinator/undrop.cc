@@ -5,55 +5,17 @@
 #include "base/logging.h"
 #include "coordinator/dropped/plan.h"
 #include "coordinator/lake/lake.h"
-#include "coordinator/restore_election.h"
+#include "server/coordinator/attached_buckets.h"
 #include "server/coordinator/dropped_tables.h"
 
 namespace strom::server {
 
 using async::Task;
-using model::ServerId;
 using model::TableBucket;
 using model::TableId;
 using model::TablePath;
 
 namespace {
-
-constexpr async::Duration kUndropLeadersWithin = std::chrono::seconds(10);
-constexpr async::Duration kUndropPollInterval = std::chrono::milliseconds(20);
-
-struct UndroppedBuckets {
-  int32_t opening = 0;
-  int32_t away = 0;               // They wait for a server.
-  std::vector<TableBucket> lost;  // No replica can have all their rows.
-};
-
-UndroppedBuckets survey_buckets(const coordinator::Coordinator& active,
-                                const coordinator::TableState& table) {
-  const coordinator::State& state = active.state();
-  const bool salvages = coordinator::min_in_sync(state, active.settings()) <= 1;
-  UndroppedBuckets found;
-  coordinator::each_bucket_of(table, [&](const TableBucket& name, const coordinator::BucketState& bucket) {
-    const model::LeaderAndIsr& now = bucket.leadership;
-    const auto is_incomplete = [&](ServerId server) { return state.is_incomplete(server, name); };
-    const auto is_usable = [&](ServerId server) { return state.is_usable(server, name); };
-    const bool is_restored = coordinator::awaits_restore_election(now);
-    const bool has_no_candidate = now.isr.empty() && now.eligible.empty();
-    bool is_lost =
-        std::ranges::all_of(now.isr, is_incomplete) && std::ranges::all_of(now.eligible, is_incomplete);
-    if (has_no_candidate) {
-      is_lost = (!now.unclean.empty() && std::ranges::all_of(now.unclean, is_incomplete)) ||
-                (!salvages && !is_restored && bucket.replicas.size() > 1);
-    }
-    if (is_lost) {
-      found.lost.push_back(name);
-    } else if (now.leader != model::kNoServer && is_usable(now.leader)) {
-      found.opening += active.is_activating(name) ? 1 : 0;
-    } else {
-      ++(has_no_candidate && std::ranges::any_of(bucket.replicas, is_usable) ? found.opening : found.away);
-    }
-  });
-  return found;
-}
 
 Result<const coordinator::DroppedState*> choose_entry(const coordinator::State& state, const TablePath& path,
                                                       std::optional<TableId> id) {
@@ -78,9 +40,8 @@ Task<Result<UndropOutcome>> DroppedTables::undrop(TablePath path, std::optional<
   STROM_CO_TRY(co_await coordinator_.until_leads());
   const coordinator::State& state = coordinator_.state();
   if (const auto* table = state.find_table(path); table != nullptr && table->id() == id) {  // It is a retry.
-    const UndroppedBuckets buckets = survey_buckets(coordinator_, *table);
-    co_return UndropOutcome{{.id = *id, .path = path, .dropped = model::kNoTimestamp},
-                            buckets.opening + buckets.away + static_cast<int32_t>(buckets.lost.size())};
+    const AttachedBuckets buckets = survey_buckets(coordinator_, *table);
+    co_return UndropOutcome{{.id = *id, .path = path, .dropped = model::kNoTimestamp}, buckets.leaderless()};
   }
   const coordinator::DroppedState& dropped = *STROM_CO_TRY(choose_entry(state, path, id));
   const UndropOutcome outcome{.entry = dropped.entry,
@@ -96,10 +57,10 @@ Task<Result<UndropOutcome>> DroppedTables::undrop(TablePath path, std::optional<
 Task<Result<UndropOutcome>> DroppedTables::await_leaders(UndropOutcome outcome, bool accept_loss,
                                                          std::string client) {
   const model::DroppedTable& entry = outcome.entry;
-  const async::Instant limit = scope_.loop().now() + kUndropLeadersWithin;
+  const async::Instant limit = scope_.loop().now() + kAttachedLeadersWithin;
   std::set<TableBucket> elected;
   while (const coordinator::TableState* table = coordinator_.state().find_table(entry.id)) {
-    UndroppedBuckets buckets = survey_buckets(coordinator_, *table);
+    AttachedBuckets buckets = survey_buckets(coordinator_, *table);
     if (!buckets.lost.empty() && !accept_loss) {
       const coordinator::KeepDropped keep{
           .dropped = entry.dropped, .expires = entry.expires, .protected_until = entry.protected_until};
@@ -110,7 +71,7 @@ Task<Result<UndropOutcome>> DroppedTables::await_leaders(UndropOutcome outcome, 
                            buckets.lost.front(), entry.path,
                            dropped.ok() ? "" : ", which is back with that bucket offline", entry.id);
     }
-    outcome.leaderless_buckets = buckets.opening + buckets.away + static_cast<int32_t>(buckets.lost.size());
+    outcome.leaderless_buckets = buckets.leaderless();
     if ((buckets.opening == 0 && buckets.lost.empty()) || scope_.loop().now() >= limit || scope_.stopping() ||
         !coordinator_.leads())
       break;
@@ -119,7 +80,7 @@ Task<Result<UndropOutcome>> DroppedTables::await_leaders(UndropOutcome outcome, 
       if (!elected.contains(bucket) && (co_await salvage_.elect(bucket, model::kNoServer, true)).ok())
         elected.insert(bucket);
     }
-    co_await async::sleep_for(scope_.loop(), kUndropPollInterval, &scope_.stop_source());
+    co_await async::sleep_for(scope_.loop(), kAttachedLeadersPoll, &scope_.stop_source());
   }
   if (outcome.may_lack_rows)
     log_warn("coordinator", "undropped a table with an accepted loss table={} table_id={}", entry.path,

@@ -73,6 +73,7 @@ class KvSnapshots;
 class LogTiering;
 class Readiness;
 class Scanners;
+class Replacements;
 class ServerList;
 class ServerTls;
 class StallMonitor;
@@ -94,6 +95,7 @@ struct Home {
   std::shared_ptr<coordinator::Pipelines> pipelines = nullptr;
   std::shared_ptr<WalKeeper> wal = nullptr;
   std::shared_ptr<DroppedTables> dropped = nullptr;
+  std::shared_ptr<Replacements> replacements = nullptr;
   DynamicOptions* options = nullptr;                                 // set before requests come
   AccessStore* access = nullptr;                                     // likewise
   std::map<std::string, std::weak_ptr<async::Turns>> counters = {};  // being advanced; see reserve_range()

@@ -82,14 +82,22 @@ void MetadataCache::remember_dropped(model::PartitionId id, const std::string& n
 bool MetadataCache::is_superseded(model::TableId table, model::PartitionId partition) const {
   const Table* known = find(table);
   if (known == nullptr || partitions_.contains(partition)) return false;
-  return std::ranges::any_of(known->partitions,
-                             [&](const auto& other) { return other.second.id > partition; });
+  // An undo gives the name back to a partition with a lower ID.
+  return was_recreated(table, partition) || std::ranges::any_of(known->partitions, [&](const auto& other) {
+           return other.second.id > partition;
+         });
 }
 
 bool MetadataCache::was_recreated(model::TableId table, model::PartitionId partition) const {
   const Table* known = find(table);
   const auto name = dropped_names_.find(partition);
   return known != nullptr && name != dropped_names_.end() && known->partitions.contains(name->second);
+}
+
+bool MetadataCache::was_displaced(model::TableId table, model::PartitionId partition) const {
+  if (!was_recreated(table, partition)) return false;
+  const model::PartitionId holder = find(table)->partitions.at(dropped_names_.at(partition)).id;
+  return holder < partition || dropped_names_.contains(holder);
 }
 
 void MetadataCache::add_schemas(model::TableId table, const Schemas& schemas) {

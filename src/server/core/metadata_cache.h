@@ -91,11 +91,13 @@ class MetadataCache {
   // The table and the name of a partition; nothing when it is not known.
   std::optional<std::pair<model::TableId, std::string>> find_partition(model::PartitionId id) const;
   std::vector<std::shared_ptr<const model::TableInfo>> tables_missing_schemas() const;
-  // Whether the partition is certainly gone: it is unknown, and its table has one with a higher ID. IDs only
-  // grow, and the coordinator announces partitions in order.
+  // Whether the partition is certainly gone: it is unknown, and its table has one with a higher ID or its
+  // name. IDs only grow, and the coordinator announces partitions in order.
   bool is_superseded(model::TableId table, model::PartitionId partition) const;
   // Whether this cache saw the partition dropped, and its table has another of the same name.
   bool was_recreated(model::TableId table, model::PartitionId partition) const;
+  // Whether that other partition has come back by an undo, and so may know the writers already.
+  bool was_displaced(model::TableId table, model::PartitionId partition) const;
   // The error with names for the IDs of this table, also if it was dropped recently.
   Error with_table_name(Error error, model::TableId table) const;
   const BucketMetadata* find_bucket(const model::TableBucket& bucket) const;

@@ -26,7 +26,9 @@ Error StaleWrites::error_for(const Write& write, Error error, const MetadataCach
                        (error.code == ErrorCode::kUnknownTableOrBucket &&
                         metadata.is_superseded(bucket.table, *bucket.partition));
   if (!dropped) return error;
-  if (could_lose_rows(write)) {
+  // A partition that has come back would take a resent batch of any sequence for a duplicate.
+  if (could_lose_rows(write) ||
+      (write.writer != model::kNoWriter && metadata.was_displaced(bucket.table, *bucket.partition))) {
     return make_error(ErrorCode::kPartitionNotExists,
                       "the partition of bucket {} was dropped; if it was recreated, open a new connection",
                       bucket);

@@ -6,6 +6,7 @@
 #include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/coordinator/mirrored_partitions.h"
+#include "server/coordinator/replacement_apis.h"
 #include "server/lake/on_lake.h"
 
 namespace strom::server {
@@ -63,8 +64,21 @@ Task<Result<proto::LakeRemoveResponse>> handle_lake_removal(coordinator::Lake& l
 }
 
 Task<Result<proto::LakeRemoveResponse>> remove_and_mark(Services& services, LakeRemoveRequest request) {
-  const auto remove = [request](coordinator::Lake& lake) { return handle_lake_removal(lake, request); };
-  proto::LakeRemoveResponse response = STROM_CO_TRY(co_await on_lake(services, remove));
+  const auto ask = [&](LakeRemoveRequest::Action action) {
+    LakeRemoveRequest asked = request;
+    asked.set_action(action);
+    return on_lake(services, [asked](coordinator::Lake& lake) { return handle_lake_removal(lake, asked); });
+  };
+  const auto partition = request.has_partition() ? std::optional(request.partition()) : std::nullopt;
+  // No undo may come between the round's look at the partitions and the release of those that it misses.
+  if (request.action() == LakeRemoveRequest::START) {
+    STROM_CO_TRY(co_await ask(LakeRemoveRequest::CHECK));
+    STROM_CO_TRY(co_await release_kept_rows(services, table_path(request.table_path()), partition));
+  }
+  proto::LakeRemoveResponse response = STROM_CO_TRY(co_await ask(request.action()));
+  // A partition may have been dropped and kept during the removal.
+  if (response.has_rows())
+    STROM_CO_TRY(co_await release_kept_rows(services, table_path(request.table_path()), partition));
   const bool begins = request.action() == LakeRemoveRequest::CHECK;
   if (request.has_partition() && !request.has_predicate() && (begins || response.has_rows())) {
     const auto mark = [request, begins](Home& home) {

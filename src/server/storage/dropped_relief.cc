@@ -1,5 +1,8 @@
 #include "server/storage/dropped_relief.h"
 
+#include <ranges>
+#include <set>
+
 #include "base/logging.h"
 #include "model/local_paths.h"
 #include "rpc/proto/dropped.pb.h"
@@ -22,6 +25,18 @@ std::string dropped_directory(const log::LogDirectory& directory, const proto::P
                                                                           model::TableId(table.table_id())));
 }
 
+std::vector<std::string> kept_directories(const log::LogDirectory& directory,
+                                          const proto::PbReplacement& kept) {
+  std::vector<std::string> paths;
+  for (const proto::PbKeptPartition& partition : kept.partitions()) {
+    paths.push_back(async::join_path(
+        directory.path(), model::local_paths::partition_dir({table_path(kept.table_path()), partition.name()},
+                                                            model::TableId(kept.table_id()),
+                                                            model::PartitionId(partition.id()))));
+  }
+  return paths;
+}
+
 // The disk is judged again only when a table's replicas are gone, or the next table would go needlessly.
 Task<void> await_removal(async::Runtime& runtime, async::TaskScope& scope, std::string path) {
   const async::Instant limit = scope.loop().now() + kEarlyDeletionTimeout;
@@ -30,6 +45,21 @@ Task<void> await_removal(async::Runtime& runtime, async::TaskScope& scope, std::
     if (!co_await async::run_on(runtime.pool(), scope.loop(), exists)) break;
     co_await async::sleep_for(scope.loop(), kEarlyExpiryPause, &scope.stop_source());
   }
+}
+
+Task<Status> purge_early(async::Runtime& runtime, async::TaskScope& scope, rpc::Channel& coordinator,
+                         const log::LogDirectory& directory, proto::PbReplacement kept) {
+  proto::PurgeReplacementsRequest request;
+  *request.mutable_table_path() = kept.table_path();
+  request.set_id(kept.id());
+  const auto purged = STROM_CO_TRY(co_await rpc::call<rpc::ApiKey::kPurgeReplacements>(
+      coordinator, std::move(request), scope.deadline_after(kEarlyExpiryTimeout)));
+  if (purged.replacements().empty()) co_return Status();
+  log_warn("server", "deleting kept partitions under disk pressure table={} replacement={} data={}",
+           table_path(kept.table_path()), kept.id(), directory.path());
+  for (std::string& path : kept_directories(directory, kept))
+    co_await await_removal(runtime, scope, std::move(path));
+  co_return Status();
 }
 
 // Blocks. What cannot be read counts as empty.
@@ -69,40 +99,75 @@ Task<void> DroppedRelief::run_round(const log::LogDirectory* directory, DiskPres
   states_[directory].running = false;
 }
 
+Task<uint64_t> DroppedRelief::measure(const log::LogDirectory* directory, std::vector<std::string> paths) {
+  std::map<std::string, uint64_t>& known = states_[directory].bytes;
+  uint64_t total = 0;
+  for (const std::string& path : paths) {
+    if (!known.contains(path)) {
+      const auto add_up = [&] { return bytes_below(services_.runtime().disk(), path); };
+      const uint64_t size = co_await async::run_on(services_.runtime().pool(), scope_.loop(), add_up);
+      known[path] = size;
+    }
+    total += known.at(path);
+  }
+  co_return total;
+}
+
 Task<Status> DroppedRelief::expire_one(Home& home, const log::LogDirectory* directory,
                                        DiskPressure pressure) {
   if (home.log_tiering == nullptr) co_return Status();
   rpc::Channel& coordinator = home.log_tiering->coordinator();
   const auto listed = STROM_CO_TRY(co_await rpc::call<rpc::ApiKey::kListDroppedTables>(
       coordinator, proto::ListDroppedTablesRequest(), scope_.deadline_after(kEarlyExpiryTimeout)));
-  std::map<model::TableId, uint64_t>& bytes = states_[directory].bytes;
-  const auto known = std::exchange(bytes, {});
+  // An older coordinator keeps no partitions.
+  auto answer = co_await rpc::call<rpc::ApiKey::kListReplacements>(
+      coordinator, proto::ListReplacementsRequest(), scope_.deadline_after(kEarlyExpiryTimeout));
+  const proto::ListReplacementsResponse kept =
+      answer.ok() ? *std::move(answer) : proto::ListReplacementsResponse();
+  std::map<int64_t, uint64_t> tables;
+  std::map<const proto::PbReplacement*, uint64_t> replacements;
+  std::set<std::string> current;
   uint64_t total = 0;
   for (const proto::PbDroppedTable& table : listed.tables()) {
     if (!table.has_deadline_ms()) continue;
-    const model::TableId id(table.table_id());
-    const std::string path = dropped_directory(*directory, table);
-    const auto measure = [&] { return bytes_below(services_.runtime().disk(), path); };
-    uint64_t size = known.contains(id) ? known.at(id) : 0;
-    if (!known.contains(id))
-      size = co_await async::run_on(services_.runtime().pool(), scope_.loop(), measure);
-    bytes[id] = size;
-    total += size;
+    const std::vector<std::string> paths(1, dropped_directory(*directory, table));
+    current.insert(paths.front());
+    const uint64_t size = co_await measure(directory, paths);
+    total += tables[table.table_id()] = size;
   }
+  for (const proto::PbReplacement& replacement : kept.replacements()) {
+    if (tables.contains(replacement.table_id())) continue;  // They go with their table.
+    const std::vector<std::string> paths = kept_directories(*directory, replacement);
+    current.insert(paths.begin(), paths.end());
+    const uint64_t size = co_await measure(directory, paths);
+    total += replacements[&replacement] = size;
+  }
+  std::erase_if(states_[directory].bytes, [&](const auto& known) { return !current.contains(known.first); });
   // On a disk that is full of other files, every drop would be final at once.
   if (total == 0 || total < pressure.worthwhile_bytes) co_return Status();
+  // Together, those that are too small to help hold less than a quarter of the bytes.
+  const auto helps = [&](uint64_t size) {
+    return size > 0 && 4 * size >= total / (tables.size() + replacements.size());
+  };
   proto::PurgeTableRequest request;
   write(model::TablePath(), *request.mutable_table_path());
-  for (const auto& [id, size] : bytes) {
-    // Together, the tables that are too small to help hold less than a quarter of the bytes.
-    if (size > 0 && 4 * size >= total / bytes.size()) request.add_on_full_disk(id.value);
+  for (const auto& [id, size] : tables) {
+    if (helps(size)) request.add_on_full_disk(id);
   }
-  const auto purged = STROM_CO_TRY(co_await rpc::call<rpc::ApiKey::kPurgeTable>(
-      coordinator, std::move(request), scope_.deadline_after(kEarlyExpiryTimeout)));
+  proto::PurgeTableResponse purged;
+  if (!request.on_full_disk().empty()) {
+    purged = STROM_CO_TRY(co_await rpc::call<rpc::ApiKey::kPurgeTable>(
+        coordinator, std::move(request), scope_.deadline_after(kEarlyExpiryTimeout)));
+  }
   for (const proto::PbDroppedTable& table : purged.tables()) {
     log_warn("server", "deleting a dropped table under disk pressure table={} bytes={} data={}",
-             table_path(table.table_path()), bytes[model::TableId(table.table_id())], directory->path());
+             table_path(table.table_path()), tables[table.table_id()], directory->path());
     co_await await_removal(services_.runtime(), scope_, dropped_directory(*directory, table));
+  }
+  if (!purged.tables().empty()) co_return Status();
+  for (const proto::PbReplacement& oldest : std::views::reverse(kept.replacements())) {
+    if (!replacements.contains(&oldest) || !helps(replacements.at(&oldest))) continue;
+    co_return co_await purge_early(services_.runtime(), scope_, coordinator, *directory, oldest);
   }
   co_return Status();
 }

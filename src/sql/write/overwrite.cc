@@ -3,6 +3,7 @@
 #include "client/truncation.h"
 #include "model/auto_partition.h"
 #include "model/historical.h"
+#include "sql/write/kept_partitions.h"
 #include "sql/write/lake_refill.h"
 #include "sql/write/removals.h"
 #include "sql/write/row_statements.h"
@@ -12,6 +13,13 @@
 namespace strom::sql {
 
 namespace {
+
+async::Task<Status> drop_permanently(client::Connection& connection, model::TablePath path,
+                                     model::PartitionSpec spec, async::Deadline until) {
+  const client::PartitionDropOptions options{client::IfMissing::kIgnore, true};
+  STROM_CO_TRY(co_await client::drop_partition(connection, std::move(path), std::move(spec), options, until));
+  co_return Status();
+}
 
 using async::Deadline;
 using model::ResolvedPartition;
@@ -148,16 +156,17 @@ class Overwrite {
   }
 
   Status purge(const std::vector<client::PartitionInfo>& partitions) {
-    client::Admin admin(source_.connection);
+    const KeptPartitions kept(source_, table_, true);
     for (const client::PartitionInfo& old : partitions) {
       // The drop waits for tiering, and would still happen after the session's timeout had ended the
       // statement.
       STROM_TRY(run_long_call(context_, [&](Deadline until) {
-        return admin.drop_partition(table_.path, old.partition.spec(), client::IfMissing::kIgnore, until);
+        return drop_permanently(source_.connection, table_.path, old.partition.spec(), until);
       }));
     }
     if (removal_) STROM_TRY(remove_partitions(context_, *removal_));
     warn_of_disabled_lake(source_, table_);
+    kept.warn_of_deleted();
     return {};
   }
 

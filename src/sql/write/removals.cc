@@ -7,6 +7,7 @@
 #include "scan/union_scan.h"
 #include "sql/write/change_rows.h"
 #include "sql/write/exact_predicate.h"
+#include "sql/write/kept_partitions.h"
 #include "sql/write/row_statements.h"
 #include "sql/write/write_plan.h"
 
@@ -208,10 +209,17 @@ bool deletes_rows(const ClusterStatement& statement) {
 }
 
 Result<int64_t> delete_rows(StatementContext& context, const ClusterStatement& statement) {
-  const int64_t rows = STROM_TRY(statement.table->has_primary_key() ? delete_keyed_rows(context, statement)
-                                                                    : delete_log_rows(context, statement));
+  const TableInfo& table = *statement.table;
+  const scan::Source& source = context.catalog().source();
   const auto* change = std::get_if<ChangeStatement>(&statement.body);
-  if (change != nullptr && change->purge) STROM_TRY(purge_server_copies(context, *statement.table));
+  const bool purge = change != nullptr && change->purge;
+  const KeptPartitions kept(source, table, purge || table.options.lake_enabled);
+  const int64_t rows = STROM_TRY(table.has_primary_key() ? delete_keyed_rows(context, statement)
+                                                         : delete_log_rows(context, statement));
+  if (purge) STROM_TRY(purge_server_copies(context, table));
+  // Nothing is kept any more, so a second pass sees every partition.
+  if (purge && STROM_TRY(kept.has_any_returned())) return rows + STROM_TRY(delete_rows(context, statement));
+  kept.warn_of_deleted();
   return rows;
 }
 

@@ -1,6 +1,7 @@
 #include "sql/write/schema_statements.h"
 
 #include "admin/property_hints.h"
+#include "admin/replacement_notices.h"
 #include "base/display_text.h"
 #include "model/sequence_groups.h"
 #include "sql/query_errors.h"
@@ -129,7 +130,11 @@ class TableAlteration {
                           excerpt(change.key));
       }
     }
-    STROM_TRY(request_change(source_, &Admin::alter_table, table_.path, changes));
+    const auto removed = source_.ask([&](Admin&, async::Deadline until) {
+      return client::alter_options(source_.connection, table_.path, changes, until);
+    });
+    if (!removed.ok()) return write_failure(removed.error());
+    if (*removed) print_warning(source_, admin::replacement_notice(**removed));
     warn_of_set_options(source_, table_.path, alter_.set);
     return {};
   }
@@ -151,10 +156,14 @@ class TableAlteration {
       return request_change(source_, &Admin::create_partition, table_.path, spec,
                             alter_.conditional ? IfExists::kIgnore : IfExists::kFail);
     }
-    const auto notice = source_.ask(&Admin::drop_partition_with_notice, table_.path, spec,
-                                    alter_.conditional ? IfMissing::kIgnore : IfMissing::kFail);
-    if (!notice.ok()) return write_failure(notice.error());
-    if (!notice->empty()) print_warning(source_, *notice);
+    const client::PartitionDropOptions options{alter_.conditional ? IfMissing::kIgnore : IfMissing::kFail,
+                                               alter_.purge};
+    const auto drop = source_.ask([&](Admin&, async::Deadline until) {
+      return client::drop_partition(source_.connection, table_.path, spec, options, until);
+    });
+    if (!drop.ok()) return write_failure(drop.error());
+    if (!drop->warning.empty()) print_warning(source_, drop->warning);
+    if (drop->removed) print_warning(source_, admin::replacement_notice(*drop->removed));
     return {};
   }
 

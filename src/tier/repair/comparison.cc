@@ -117,7 +117,9 @@ class TableComparison {
   void add_losses_of_dropped_partitions() {
     if (model::is_sound(how_.lineage) || how_.lineage == LakeLineage::kAhead || has_snapshot_) return;
     const model::LakeTableNode& node = how_.record.node;
-    const auto is_gone = [this](const auto& entry) {
+    const auto is_gone = [&](const auto& entry) {
+      if (entry.first.partition && std::ranges::count(node.kept_partitions, *entry.first.partition) > 0)
+        return false;
       const auto bucket = std::ranges::find(buckets_, entry.first, &SourceBucket::id);
       return bucket == buckets_.end() ? entry.second > Offset(0)
                                       : bucket->is_historical() && bucket->start > Offset(0);

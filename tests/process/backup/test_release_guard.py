@@ -84,7 +84,7 @@ class Scene:
         server.with_options(LOCAL_ONLY).start()
         with unmounted(self.directory / "remote"):
             strom(server, "table", "drop", "dropped", "--purge")
-            strom(server, "partition", "drop", "daily", "v=a")
+            strom(server, "partition", "drop", "daily", "v=a", "--purge")
             poll(lambda: len(set(re.findall(r"garbage=(\S+)", server.text()))) >= len(globs), "a drop has not begun")
             server.stop()
         server.options = options

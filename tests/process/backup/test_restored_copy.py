@@ -100,7 +100,7 @@ def test_retention_and_drops_spare_the_original(sites, source, release):
     assert not re.search(rf'{sites.original}/remote(/log|/kv|\\?")', (copy.directory / "export").read_text(errors="replace"))
     tables.target = copy.start()
     tables.check_and_continue()
-    strom(copy, "partition", "drop", "other.daily", "v=a")
+    strom(copy, "partition", "drop", "other.daily", "v=a", "--purge")
     poll(lambda: inherited.isdisjoint(snapshots(sites.copy)), "the inherited snapshots do not expire", LIMIT_S)
     poll(lambda: not find(sites.copy, "remote/kv/other/*/a-*"), "the partition's files stay", LIMIT_S)
     copy.stop()

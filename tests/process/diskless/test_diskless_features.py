@@ -73,6 +73,20 @@ def test_dropped_tables_return_from_the_remote_log_alone(make_diskless):
     assert {kind: records(cluster, kind) for kind in expected} == expected
 
 
+def test_a_dropped_partition_returns_from_the_remote_log_alone(make_diskless):
+    cluster = make_diskless(error_rate=0).start()
+    expected = {}
+    for kind in ("partitioned", "partitioned_keyed"):
+        create_filled(cluster, kind, *DISKLESS)
+        expected[kind] = records(cluster, kind)
+        strom(cluster, "partition", "drop", kind, "v=a")
+    wipe(cluster.tablets[0])
+    cluster.start()
+    for kind, before in expected.items():
+        strom(cluster, "table", "undo", kind)
+        check_and_continue(cluster, kind, before)
+
+
 @pytest.mark.full
 def test_dropped_partitions_and_tables_release_their_files(make_diskless):
     cluster = make_diskless(CONSOLIDATING).start()

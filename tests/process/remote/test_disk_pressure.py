@@ -12,7 +12,7 @@ import wire
 from chaos_faults import paused
 from cli import failure, run, scan, strom, write
 from diskless_site import DISKLESS, LIMIT_S
-from dropping import dropped
+from dropping import dropped, replacements
 from harness import expect, poll
 from namespaces import AS_ROOT, available
 from restoring import ON_DEMAND, restore, storage
@@ -103,6 +103,23 @@ def test_the_oldest_large_dropped_table_gives_way_unless_it_is_protected(make_se
     assert [entry["table"] for entry in dropped(server)] == ["new", "protected", "tiny"]
     strom(server, "table", "undrop", "new")
     assert len(scan(server, "new")) == 1 + 3 * 64
+
+
+def test_the_oldest_large_dropped_partition_gives_way(make_server):
+    server = make_server(OPTIONS | {"server.data-disk.check-interval": "200ms"})
+    give_small_disk(server, 40)
+    server.start()
+    strom(server, "table", "create", "t", *COLUMNS, "--column", "p STRING", "--partition-by", "p", "--buckets", 1)
+    for name, rounds in (("tiny", 0), ("old", 6), ("new", 3)):
+        rows = [{"k": -1}] + [row for number in range(rounds) for row in half_megabyte(number)]
+        write(server, "append", "t", [row | {"p": name} for row in rows])
+        strom(server, "partition", "drop", "t", f"p={name}")
+    with paused(server.process):
+        (disk_of(server) / "other").write_bytes(bytes(int((0.86 - usage(server)) * 40 * 2**20)))
+    poll(lambda: "writes_rejected=false" in server.text(), "the disk stays locked", LIMIT_S)
+    assert [one["removed_partitions"] for one in replacements(server, "t")] == [["new"], ["tiny"]]
+    strom(server, "table", "undo", "t")
+    assert len(scan(server, "t")) == 1 + 3 * 64
 
 
 def test_a_superseded_server_evicts_nothing(make_server, tmp_path):

@@ -412,7 +412,9 @@ def test_http_and_flight_sql_run_removals(site):
     status, result = api.sql(f"DELETE FROM {table} WHERE k = 1")
     assert (status, result.get("changed_rows")) == (200, "1"), result
     assert "subscribers still get" in result["warnings"][0]
-    assert "the lake keeps 1 row" in api.sql(f"ALTER TABLE {table} DROP PARTITION (day = 'd2')")[1]["warnings"][0]
+    undo, kept = api.sql(f"ALTER TABLE {table} DROP PARTITION (day = 'd2')")[1]["warnings"]
+    assert "can undo this" in undo
+    assert "the lake keeps 1 row" in kept
     assert api.sql(f"DELETE FROM {table} WHERE k IN (SELECT 2)")[0] == 400
     with flight(site.server, "--write") as endpoint:
         checks = [sql.client_python(), "-B", sql.CLIENTS / "flight_checks.py", endpoint.uri, "removals"]

@@ -1,0 +1,55 @@
+#include "admin/replacement_notices.h"
+
+#include <fmt/ranges.h>
+
+#include "base/quantity.h"
+#include "text/abridged_list.h"
+#include "text/time_text.h"
+
+namespace strom::admin {
+
+namespace {
+
+std::string partitions_phrase(const std::vector<std::string>& names) {
+  if (names.size() == 1) return "partition " + names.front();
+  return fmt::format("{} partitions ({})", names.size(), text::abridged_list(names));
+}
+
+}  // namespace
+
+std::string replacement_summary(const client::Replacement& replacement) {
+  std::vector<std::string> parts;
+  if (replacement.undoes) parts.push_back(fmt::format("undid replacement {}", *replacement.undoes));
+  if (!replacement.added_partitions.empty())
+    parts.push_back("brought back " + partitions_phrase(replacement.added_partitions));
+  const bool is_alter = replacement.kind == to_string(model::Replacement::Kind::kAlter);
+  if (!replacement.removed_partitions.empty()) {
+    parts.push_back((is_alter ? "expired " : "dropped ") + partitions_phrase(replacement.removed_partitions));
+    if (const auto rows = replacement.rows)
+      parts.back() += fmt::format(" with {} {}", *rows, *rows == 1 ? "row" : "rows");
+  }
+  return parts.empty() ? "changed the retention" : fmt::to_string(fmt::join(parts, ", and "));
+}
+
+std::string replacement_notice(const client::Replacement& replacement) {
+  const std::string what = fmt::format("table {}: {}", replacement.path, replacement_summary(replacement));
+  if (!replacement.id || !replacement.obstacle.empty())
+    return fmt::format("{}; this cannot be undone, because {}", what, replacement.obstacle);
+  return fmt::format("{}; `strom table undo {} --id {}{}` can undo this for {}, until {}{}", what,
+                     replacement.path, *replacement.id, replacement.incomplete ? " --accept-loss" : "",
+                     format_duration(Millis(replacement.deadline - replacement.time)),
+                     text::timestamp_text({replacement.deadline.value, 0}, "Z"),
+                     replacement.incomplete ? ", but may lack the newest rows" : "");
+}
+
+std::string purge_notice(const std::vector<client::Replacement>& purged) {
+  STROM_CHECK(!purged.empty(), "nothing was purged");
+  std::vector<std::string> ids;
+  ids.reserve(purged.size());
+  for (const client::Replacement& one : purged) ids.push_back(fmt::format("{}", one.id.value()));
+  return fmt::format("deleted the kept partitions of {}, so {} {} can no longer be undone",
+                     purged.front().path, ids.size() == 1 ? "replacement" : "replacements",
+                     text::abridged_list(ids));
+}
+
+}  // namespace strom::admin

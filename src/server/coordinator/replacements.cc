@@ -1,0 +1,198 @@
+#include "server/coordinator/replacements.h"
+
+#include <algorithm>
+#include <ranges>
+
+#include "coordinator/auto_partition.h"
+#include "coordinator/replace/plan.h"
+#include "server/convert/names.h"
+
+namespace strom::server {
+
+using async::Task;
+using coordinator::ReplacementState;
+using model::ReplacementId;
+using model::TablePath;
+
+namespace {
+
+constexpr Millis kLongestReleasePause = std::chrono::seconds(10);  // The wall clock may jump.
+constexpr Millis kReleaseRetryPause = std::chrono::seconds(1);
+
+void add_kept_partition(const coordinator::PartitionState& partition, proto::PbReplacement& message) {
+  proto::PbKeptPartition& kept = *message.add_partitions();
+  kept.set_name(partition.name);
+  kept.set_id(partition.registration.partition_id.value);
+}
+
+}  // namespace
+
+Replacements::Replacements(const Services& home, DroppedTables::Surroundings around)
+    : home_(home),
+      coordinator_(around.coordinator),
+      salvage_(around.salvage),
+      lake_(around.lake),
+      channels_(std::move(around.channels)),
+      scope_(home.loop()) {}
+
+bool Replacements::wants_undo(Mode mode) const {
+  return mode == Mode::kKeep ||
+         (mode == Mode::kUnspecified && coordinator_.settings().options.get(option::kDropKeepAll));
+}
+
+coordinator::KeepReplaced Replacements::begin_keeping() {
+  next_id_ = std::max(next_id_, coordinator_.state().next_replacement_id);
+  const model::Timestamp now = home_.now();
+  return {ReplacementId(next_id_++),
+          {.dropped = now, .expires = now + drop_keep_time(coordinator_.settings().options).count()}};
+}
+
+DropPreparation Replacements::prepare(model::TableId table, std::set<model::PartitionId> partitions) {
+  return {home_, coordinator_, channels_, table, scope_, std::move(partitions)};
+}
+
+proto::PbReplacement Replacements::describe(const ReplacementState& replacement) const {
+  const model::Replacement& record = replacement.record;
+  proto::PbReplacement message;
+  write(record.path, *message.mutable_table_path());
+  message.set_table_id(record.table.value);
+  message.set_id(record.id.value);
+  message.set_kind(std::string(to_string(record.kind)));
+  message.set_time_ms(record.time.value);
+  message.set_deadline_ms(record.expires.value);
+  if (record.undoes) message.set_undoes(record.undoes->value);
+  if (record.rows >= 0) message.set_rows(record.rows);
+  if (record.local_bytes >= 0) message.set_local_bytes(record.local_bytes);
+  for (const auto& [name, partition] : replacement.partitions) add_kept_partition(partition, message);
+  for (const std::string& name : record.added) message.add_added_partitions(name);
+  const std::string obstacle = coordinator::why_no_undo(coordinator_.state(), replacement, home_.now());
+  if (obstacle.empty()) {
+    message.set_incomplete(coordinator::undo_risk(coordinator_.state(), replacement).has_value());
+  } else {
+    message.set_obstacle(obstacle);
+  }
+  return message;
+}
+
+proto::PbReplacement Replacements::describe_removal(const coordinator::TableState& table,
+                                                    model::Replacement::Kind kind,
+                                                    const std::vector<std::string>& names) const {
+  proto::PbReplacement message;
+  write(table.path, *message.mutable_table_path());
+  message.set_table_id(table.id().value);
+  message.set_kind(std::string(to_string(kind)));
+  message.set_time_ms(home_.now().value);
+  for (const std::string& name : names) add_kept_partition(table.partitions.at(name), message);
+  std::string obstacle = coordinator::why_partitions_are_not_kept(table);
+  if (drop_keep_time(coordinator_.settings().options) == Millis(0)) obstacle = "strom.drop.keep-time is 0";
+  if (!obstacle.empty()) message.set_obstacle(obstacle);
+  return message;
+}
+
+// The partitions that an ALTER expires join its record only later, so the result lists those that were
+// foreseen.
+Replacements::Removed Replacements::complete_removal(proto::PbReplacement removal,
+                                                     const coordinator::KeepReplaced& keep) const {
+  const auto found = coordinator_.state().replacements.find(keep.id);
+  if (found != coordinator_.state().replacements.end()) {
+    proto::PbReplacement kept = describe(found->second);
+    kept.mutable_partitions()->Swap(removal.mutable_partitions());
+    return kept;
+  }
+  if (keep.how.rows >= 0) removal.set_rows(keep.how.rows);
+  if (!removal.has_obstacle()) removal.set_obstacle("its record has expired or was purged");
+  return removal;
+}
+
+Task<Result<Replacements::Removed>> Replacements::alter(coordinator::AlterTable event, Mode mode,
+                                                        Submit submit) {
+  STROM_CO_TRY(co_await coordinator_.until_leads());
+  const coordinator::TableState* table = coordinator_.state().find_table(event.path);
+  std::vector<std::string> expiring;
+  if (table != nullptr && wants_undo(mode) && event.mirror == 0 && coordinator_.check(event).ok()) {
+    model::Properties next = table->registration.properties;
+    for (const auto& [key, value] : event.set) next.set(key, value);
+    for (const std::string& key : event.reset) next.erase(key);
+    expiring = coordinator::newly_expired_partitions(*table, next, home_.now());
+  }
+  if (expiring.empty()) {
+    STROM_CO_TRY(co_await submit(std::move(event)));
+    co_return Removed();
+  }
+  const proto::PbReplacement removal = describe_removal(*table, model::Replacement::Kind::kAlter, expiring);
+  std::set<model::PartitionId> partitions;
+  for (const proto::PbKeptPartition& partition : removal.partitions()) partitions.emplace(partition.id());
+  DropPreparation preparation = prepare(table->id(), std::move(partitions));
+  coordinator::KeepReplaced keep = begin_keeping();
+  co_await (removal.has_obstacle() ? preparation.measure(keep.how) : preparation.run(keep.how));
+  if (!removal.has_obstacle()) event.keep = keep;
+  const Status altered = co_await submit(std::move(event));
+  if (!altered.ok()) co_await preparation.undo();
+  STROM_CO_TRY(altered);
+  co_return complete_removal(removal, keep);
+}
+
+Task<Result<Replacements::Listed>> Replacements::list(std::optional<TablePath> path) {
+  STROM_CO_TRY(co_await coordinator_.until_leads());
+  const coordinator::State& state = coordinator_.state();
+  const coordinator::TableState* table = path ? state.find_table(*path) : nullptr;
+  if (path && table == nullptr)
+    co_return make_error(ErrorCode::kTableNotExist, "table {} does not exist", *path);
+  Listed listed;
+  for (const auto& [id, replacement] : std::views::reverse(state.replacements)) {
+    if (table == nullptr || replacement.record.table == table->id()) listed.push_back(describe(replacement));
+  }
+  co_return listed;
+}
+
+Task<Result<Replacements::Listed>> Replacements::release(coordinator::ReleaseReplacements event,
+                                                         std::string client) {
+  STROM_CO_TRY(co_await coordinator_.until_leads());
+  Listed released;
+  for (const auto& [id, replacement] : std::views::reverse(coordinator_.state().replacements)) {
+    if (coordinator::is_released_by(replacement, event)) released.push_back(describe(replacement));
+  }
+  // Even without a record, the event orders the release after a drop that is being committed.
+  STROM_CO_TRY(co_await coordinator_.submit(std::move(event), std::move(client)));
+  co_return released;
+}
+
+Task<Result<Replacements::Listed>> Replacements::purge(TablePath path, std::optional<ReplacementId> id,
+                                                       std::string client) {
+  STROM_CO_TRY(co_await coordinator_.until_leads());
+  std::set<model::TableId> tables;
+  for (const auto& [number, replacement] : coordinator_.state().replacements) {
+    if (replacement.record.path == path) tables.insert(replacement.record.table);
+  }
+  Listed purged;
+  for (const model::TableId table : std::views::reverse(tables)) {
+    const coordinator::ReleaseReplacements event{table, id};
+    Listed released = STROM_CO_TRY(co_await release(event, client));
+    std::ranges::move(released, std::back_inserter(purged));
+  }
+  co_return purged;
+}
+
+Task<void> Replacements::keep_releasing() {
+  const coordinator::State& state = coordinator_.state();
+  while (!scope_.stopping()) {
+    std::vector<coordinator::ReleaseReplacements> due;
+    Millis pause = kLongestReleasePause;
+    for (const auto& [id, replacement] : state.replacements) {
+      if (coordinator::is_overdue(state, replacement, home_.now()))
+        due.push_back({replacement.record.table, id});
+      pause = std::min(pause, Millis(replacement.record.expires - home_.now()));
+    }
+    if (due.empty()) {
+      co_await coordinator_.changed().wait(state.replacements.empty() ? scope_.until_stopped()
+                                                                      : scope_.deadline_after(pause));
+      continue;
+    }
+    Status done;
+    for (size_t i = 0; i < due.size() && done.ok() && !scope_.stopping(); ++i)
+      done = co_await coordinator_.submit(due[i]);
+    if (!done.ok()) co_await async::sleep_for(scope_.loop(), kReleaseRetryPause, &scope_.stop_source());
+  }
+}
+
+}  // namespace strom::server

@@ -1,0 +1,40 @@
+#include "sql/write/kept_partitions.h"
+
+#include <algorithm>
+
+#include "admin/replacement_notices.h"
+#include "base/contains.h"
+
+namespace strom::sql {
+
+KeptPartitions::KeptPartitions(const scan::Source& source, const model::TableInfo& table, bool erases)
+    : source_(source), table_(table) {
+  if (erases && table.is_partitioned()) before_ = list();
+}
+
+std::vector<client::Replacement> KeptPartitions::list() const {
+  auto listed = source_.ask([&](client::Admin&, async::Deadline until) {
+    return client::list_replacements(source_.connection, table_.path, until);
+  });
+  return listed.ok() ? *std::move(listed) : std::vector<client::Replacement>();
+}
+
+Result<bool> KeptPartitions::has_any_returned() const {
+  if (before_.empty()) return false;
+  const auto live = source_.ask(&client::Admin::list_all_partitions, table_.path);
+  if (!live.ok()) return write_failure(live.error());
+  return std::ranges::any_of(*live, [&](const client::PartitionInfo& partition) {
+    return std::ranges::any_of(
+        before_, [&](const client::Replacement& kept) { return contains(kept.removed_ids, partition.id); });
+  });
+}
+
+void KeptPartitions::warn_of_deleted() const {
+  if (before_.empty() || !source_.warn) return;
+  std::vector<client::Replacement> deleted = before_;
+  for (const client::Replacement& kept : list())
+    std::erase_if(deleted, [&](const client::Replacement& one) { return one.id == kept.id; });
+  if (!deleted.empty()) source_.warn(admin::purge_notice(deleted));
+}
+
+}  // namespace strom::sql
