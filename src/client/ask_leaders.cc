@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <map>
 
+#include "client/attempt_failures.h"
+
 namespace strom::client {
 
 using async::Deadline;
@@ -66,15 +68,17 @@ Task<Result<std::vector<int64_t>>> ask_leaders(Connection& connection, model::Ph
                                                AskBuckets ask, Deadline deadline) {
   Numbers numbers;
   Backoff backoff(connection.options().retry);
+  AttemptFailures failures(connection.loop(), deadline);
   while (true) {
     numbers.failure.reset();
     Status round = co_await ask_round(connection, path, ask, numbers, connection.attempt(deadline));
     if (round.ok() && numbers.complete()) break;
-    const Error failure = !round.ok()       ? round.error()
-                          : numbers.failure ? *numbers.failure
-                                            : make_error(ErrorCode::kUnknownServerError,
-                                                         "the response is missing buckets of {}", path);
+    Error failure = !round.ok()       ? round.error()
+                    : numbers.failure ? *numbers.failure
+                                      : make_error(ErrorCode::kUnknownServerError,
+                                                   "the response is missing buckets of {}", path);
     if (!may_pass(failure.code)) co_return failure;
+    failure = failures.note(std::move(failure));
     connection.metadata().forget(path);
     if (!co_await connection.pause(pause_after(failure.code, backoff, connection.random()), deadline))
       co_return failure;

@@ -3,6 +3,7 @@
 #include "auth/crypto.h"
 #include "base/endian.h"
 #include "client/admin.h"
+#include "client/attempt_failures.h"
 #include "client/batch_sender_target.h"
 #include "client/call.h"
 #include "model/historical.h"
@@ -140,6 +141,7 @@ Task<Result<std::shared_ptr<const Placement>>> BatchSender::place(model::Physica
                                                                   Deadline deadline) {
   constexpr async::Duration kExpiredPartitionPatience = std::chrono::seconds(2);
   Backoff backoff(connection_.options().retry);
+  AttemptFailures failures(connection_.loop(), deadline);
   const bool create = options_.create_partitions && path.partition &&
                       path.partition != model::kHistoricalPartition && !targets_.contains(*path.partition);
   while (true) {
@@ -165,9 +167,10 @@ Task<Result<std::shared_ptr<const Placement>>> BatchSender::place(model::Physica
     } else if (!may_pass(placement.code())) {
       co_return placement;
     }
-    if (co_await connection_.pause(pause_after(placement.code(), backoff, connection_.random()), deadline))
+    const Error failure = failures.note(std::move(placement).error());
+    if (co_await connection_.pause(pause_after(failure.code, backoff, connection_.random()), deadline))
       continue;
-    if (!create || placement.code() != ErrorCode::kPartitionNotExists) co_return placement;
+    if (!create || failure.code != ErrorCode::kPartitionNotExists) co_return failure;
     co_return make_error(ErrorCode::kRequestTimeOut, "timed out waiting for the new partition {}", path);
   }
 }

@@ -1,5 +1,6 @@
 #include "client/connection.h"
 
+#include "client/attempt_failures.h"
 #include "rpc/typed.h"
 
 namespace strom::client {
@@ -78,17 +79,19 @@ Task<Result<std::shared_ptr<const Placement>>> Connection::placement(model::Phys
                                                                      model::TableId table,
                                                                      Deadline deadline) {
   Backoff backoff(options_.retry);
+  AttemptFailures failures(loop_, deadline);
   while (true) {
     auto found = co_await metadata_.placement(path, table, attempt(deadline));
     if (found.ok() || !may_pass(found.code())) co_return found;
-    if (!co_await pause(pause_after(found.code(), backoff, random()), deadline)) co_return found;
+    const Error failure = failures.note(std::move(found).error());
+    if (!co_await pause(pause_after(failure.code, backoff, random()), deadline)) co_return failure;
   }
 }
 
 Task<Result<Slice>> Connection::ask(bool coordinator, rpc::ApiKey key, rpc::Payload body, Repeat repeat,
                                     Deadline deadline) {
   Backoff backoff(options_.retry);
-  std::string earlier;
+  AttemptFailures failures(loop_, deadline);
   while (true) {
     auto channel =
         co_await (coordinator ? metadata_.coordinator(deadline) : metadata_.any_tablet_server(deadline));
@@ -107,10 +110,7 @@ Task<Result<Slice>> Connection::ask(bool coordinator, rpc::ApiKey key, rpc::Payl
     } else {
       failure = std::move(channel).error();
     }
-    // The deadline cuts the last attempt short, before the server can give its reason.
-    if (deadline.passed(loop_) && !earlier.empty() && earlier != failure.message)
-      failure = reword(failure, "{}; the previous attempt failed: {}", failure.message, earlier);
-    earlier = failure.message;
+    failure = failures.note(std::move(failure));
     if (sent && repeat == Repeat::kUnlessSent) {
       co_return reword(failure, "{}; the request may or may not have been applied", failure.message);
     }

@@ -5,6 +5,7 @@
 
 #include "async/join.h"
 #include "base/endian.h"
+#include "client/attempt_failures.h"
 #include "client/call.h"
 #include "client/index_status.h"
 #include "format/index_hash.h"
@@ -273,6 +274,7 @@ Task<Result<std::vector<RowValue>>> IndexLookuper::next(IndexLookup& lookup, Dea
   lookup.origins_.clear();
   if (!lookup.located_) STROM_CO_TRY(co_await locate(lookup, deadline));
   Backoff backoff(connection_.options().retry);
+  AttemptFailures failures(connection_.loop(), deadline);
   while (!lookup.done()) {
     Round round{lookup};
     STROM_CO_TRY(co_await route(round, deadline));
@@ -290,9 +292,9 @@ Task<Result<std::vector<RowValue>>> IndexLookuper::next(IndexLookup& lookup, Dea
     if (round.failure && !may_pass(round.failure->code)) co_return *round.failure;
     for (const model::PhysicalTablePath& path : round.failed) connection_.metadata().forget(path);
     if (round.has_advanced || !round.failure) co_return co_await decode(round, deadline);
-    if (!co_await connection_.pause(pause_after(round.failure->code, backoff, connection_.random()),
-                                    deadline))
-      co_return *round.failure;
+    const Error failure = failures.note(*round.failure);
+    if (!co_await connection_.pause(pause_after(failure.code, backoff, connection_.random()), deadline))
+      co_return failure;
   }
   co_return std::vector<RowValue>();
 }

@@ -1,5 +1,6 @@
 #include "client/kv_scanner_page.h"
 
+#include "client/attempt_failures.h"
 #include "rpc/bucket_messages.h"
 #include "rpc/proto/scan.pb.h"
 #include "rpc/typed.h"
@@ -41,6 +42,7 @@ Task<Result<Slice>> limit_scan(Channel channel, const Placement* placement, mode
 Task<Result<KvScanner::Page>> KvScanner::first_page(const Bucket* bucket) {
   Backoff backoff(connection_.options().retry);
   const Deadline deadline = scope_.deadline_after(options_.patience);
+  AttemptFailures failures(connection_.loop(), deadline);
   while (true) {
     auto page = co_await ask_first(bucket, connection_.attempt(deadline));
     if (page.ok()) co_return page;
@@ -48,8 +50,9 @@ Task<Result<KvScanner::Page>> KvScanner::first_page(const Bucket* bucket) {
     // Others, or scans that were left alone, take all places for a while.
     if (!may_pass(code) && code != ErrorCode::kTooManyScanners) co_return page;
     if (means_stale_metadata(code)) connection_.metadata().forget(bucket->path);
-    if (!co_await connection_.pause(pause_after(page.code(), backoff, connection_.random()), deadline))
-      co_return page;
+    const Error failure = failures.note(std::move(page).error());
+    if (!co_await connection_.pause(pause_after(code, backoff, connection_.random()), deadline))
+      co_return failure;
   }
 }
 

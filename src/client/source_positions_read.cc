@@ -1,5 +1,6 @@
 // Reads source positions from the leaders, and has the in-sync replicas fsync them.
 #include "async/join.h"
+#include "client/attempt_failures.h"
 #include "client/bucket_positions.h"
 #include "client/connection.h"
 #include "rpc/proto/source_positions.pb.h"
@@ -114,12 +115,14 @@ Task<Result<TablePositions>> try_position_query(Connection& connection, Position
 Task<Result<TablePositions>> run_position_query(Connection& connection, PositionsQuery query,
                                                 Deadline deadline) {
   Backoff backoff(connection.options().retry);
+  AttemptFailures failures(connection.loop(), deadline);
   while (true) {
     auto found = co_await try_position_query(connection, query, deadline);
     if (found.ok() || !may_pass(found.code())) co_return found;
     connection.metadata().forget(query.target.path);
-    if (!co_await connection.pause(pause_after(found.code(), backoff, connection.random()), deadline))
-      co_return found;
+    const Error failure = failures.note(std::move(found).error());
+    if (!co_await connection.pause(pause_after(failure.code, backoff, connection.random()), deadline))
+      co_return failure;
   }
 }
 

@@ -1,6 +1,7 @@
 #include "client/topic_producer.h"
 
 #include "base/endian.h"
+#include "client/attempt_failures.h"
 #include "client/call.h"
 #include "rpc/proto/produce_record.pb.h"
 
@@ -71,6 +72,7 @@ async::Task<Result<ProducedRecord>> produce_record(Connection& connection, model
   request.set_bucket_id(partition);
   request.set_timeout_ms(static_cast<int32_t>(connection.server_timeout().count()));
   Backoff backoff(connection.options().retry);
+  AttemptFailures failures(connection.loop(), deadline);
   while (true) {
     const async::Deadline attempt = connection.attempt(deadline);
     const auto leader = co_await partition_leader(connection, table, model::BucketId(partition), attempt);
@@ -83,6 +85,7 @@ async::Task<Result<ProducedRecord>> produce_record(Connection& connection, model
         co_return reword(failure, "{}; the record may have been written", failure.message);
     }
     if (!may_pass(failure.code)) co_return failure;
+    failure = failures.note(std::move(failure));
     connection.metadata().forget(model::PhysicalTablePath{table.path});
     if (!co_await connection.pause(pause_after(failure.code, backoff, connection.random()), deadline))
       co_return failure;

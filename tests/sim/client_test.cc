@@ -349,5 +349,21 @@ TEST_F(ClientTest, GivesUp) {
       << written->error().message;
 }
 
+// The deadline falls on each phase of the last attempt in turn.
+TEST_F(ClientTest, AnAttemptThatTheDeadlineCutsShortKeepsTheReason) {
+  World w(9);
+  w.create("ARROW", false);
+  w.server.crash(async::Crash::kProcess);
+  int cut_short = 0;
+  for (auto patience = 200'000us; patience < 400'000us; patience += 100us) {
+    const auto offsets = w.run(w.admin->offsets({kTable, std::nullopt}, client::Position::latest(),
+                                                Deadline::after(w.loop(), patience)));
+    ASSERT_FALSE(offsets.ok());
+    ASSERT_TRUE(offsets.error().message.contains("refused")) << offsets.error().message;
+    cut_short += offsets.error().message.contains("the previous attempt failed") ? 1 : 0;
+  }
+  EXPECT_GT(cut_short, 0);
+}
+
 }  // namespace
 }  // namespace strom::sim
