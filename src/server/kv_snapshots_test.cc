@@ -256,8 +256,10 @@ TEST_F(KvSnapshotsTest, OrphansStayUntilTheCoordinatorPermitsTheirRelease) {
 
 // A leader that was replaced, and does not know it yet, leaves the remote directory as it is.
 TEST_F(KvSnapshotsTest, WhoWasReplacedRemovesNothing) {
+  end();  // Its first look at the directory must follow the election.
   make_directory("77");
   elect_another();
+  begin();
   put(1);
   world().run_for(60s);
   EXPECT_THAT(directories(), ElementsAre("77"));
