@@ -76,7 +76,8 @@ def test_an_undo_exchanges_a_recreated_partition_and_can_be_undone(server, kind)
     write(server, "upsert" if "keyed" in kind else "append", kind, [{"k": 0, "v": "a"}, {"k": 50, "v": "a"}])
     new = records(server, kind)
     for expected, removed in ((old, 2), (new, 10), (old, 2)):
-        expect(run(server, "table", "undo", kind).stderr, f"brought back partition a, and dropped partition a with {removed} rows")
+        notice = run(server, "table", "undo", kind).stderr
+        expect(notice, f"brought back partition a, and dropped partition a with {removed} rows")
         assert records(server, kind) == expected
         server.kill()
         assert records(server.start(), kind) == expected
