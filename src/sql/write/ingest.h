@@ -38,6 +38,7 @@ Result<TableReplacement> replace_table_for(const scan::Source& source, const mod
 struct WriteOutcome {
   int64_t rows = 0;    // acknowledged by the servers, also if `status` is an error
   Status status = {};  // its message states `rows` too
+  Status cause = {};   // the same error without that
 };
 
 // Appends the batches to a log table, or upserts them in their order into a primary-key table, as they
