@@ -1,6 +1,7 @@
 #include "cli/data/load_options.h"
 
 #include "base/display_text.h"
+#include "cli/choice.h"
 
 namespace strom::app {
 
@@ -35,7 +36,7 @@ void add_file_options(CLI::App& command, load::FileArguments& arguments, const s
     return command.add_flag(name, value, help)->group("Input");
   };
   option("--format", arguments.format, "Input format. Default: inferred from the file.")
-      ->transform(CLI::CheckedTransformer(
+      ->transform(choice_of(
           std::vector<std::pair<std::string, load::FileFormat>>{{"csv", load::FileFormat::kCsv},
                                                                 {"tsv", load::FileFormat::kTsv},
                                                                 {"json", load::FileFormat::kJson},
