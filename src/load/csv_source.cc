@@ -76,7 +76,7 @@ class CsvSource final : public RowSource {
     fields_ = header.fields;
     if (fields_ == 1 && context_.options.cells.decimal_comma && !context_.options.delimiter)
       dialect_.delimiter = ';';
-    auto positions = columns.match(header.names, context_.notices);
+    auto positions = columns.match(column_names(header), context_.notices);
     const bool recognized = std::ranges::any_of(
         header.names, [&](const std::string& name) { return columns.find(name).has_value(); });
     if (positions.ok() && !recognized)
@@ -89,6 +89,24 @@ class CsvSource final : public RowSource {
     positions_ = *std::move(positions);
     repeated_header_ = RepeatedHeader(header.names, context_.options);
     return {};
+  }
+
+  // Numbers repeated and blank names. Blank ones at the end count only if the table has their columns.
+  std::vector<std::string> column_names(const CsvHeader& header) {
+    std::vector<std::string> given = header.names;
+    given.resize(header.fields);
+    std::vector<std::string> names = numbered_names(given);
+    while (names.size() > header.names.size() && !context_.columns.find(names.back())) names.pop_back();
+    std::string numbered;
+    for (size_t i = 0; i < names.size(); ++i) {
+      if (names[i] != given[i])
+        numbered += fmt::format("{}field {} as {}", numbered.empty() ? "" : ", ", i + 1, names[i]);
+    }
+    if (!numbered.empty()) {
+      context_.notices.warnings.push_back(
+          fmt::format("the header has repeated or empty names; reading {}", excerpt(numbered, 300)));
+    }
+    return names;
   }
 
   // A row of empty fields is what a spreadsheet leaves at its end, but also how a row of nulls is written.
