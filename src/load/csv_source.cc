@@ -40,6 +40,7 @@ class CsvSource final : public RowSource {
       if (is_null_cell(cell, column.type, rules)) continue;
       auto value = text::parse_cell(cell.text, column.type, rules, context_.notices.rounded_time);
       if (!value.ok()) return in_context(value.error(), "column {}", column.name);
+      context_.notices.note_zeros(cell.text, column.type, column.name);
       row.fields[*positions_[i]] = *std::move(value);
     }
     return row;

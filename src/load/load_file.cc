@@ -99,7 +99,7 @@ Status check_before_creating(const model::TablePath& path, const model::TableDes
     return reword(checked.error(), "{}. The table was not created", checked.error().message);
   // The load prints the same warnings.
   if (!input.arguments().dry_run) return {};
-  if (notices.rounded_time) notices.warnings.emplace_back(kRoundedTimeWarning);
+  notices.warn_of_changed_values();
   for (const std::string& warning : notices.warnings) fmt::print(stderr, "warning: {}\n", printable(warning));
   return {};
 }

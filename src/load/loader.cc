@@ -198,7 +198,7 @@ Status Loader::run() {
   session_.run([&](Deadline) { return writer_.close(); });
   if (source_ == nullptr) return in_context(read.error(), "{}", input_.name());
   if (read.ok() && flushed.ok() && good_rows_ > 0) columns_.note_unsupplied(notices_);
-  if (notices_.rounded_time) notices_.warnings.emplace_back(kRoundedTimeWarning);
+  notices_.warn_of_changed_values();
   if (notices_.empty_rows_kept > 0) {
     notices_.warnings.push_back(fmt::format(
         "{} {}; use --skip-empty-rows to leave out such rows", quantity_of(notices_.empty_rows_kept, "row"),

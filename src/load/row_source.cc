@@ -1,12 +1,15 @@
 #include "load/row_source.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include <fmt/ranges.h>
 
 #include "base/contains.h"
 #include "base/display_text.h"
 #include "base/strings.h"
+#include "model/number_types.h"
+#include "text/json_value.h"
 
 namespace strom::load {
 
@@ -23,6 +26,29 @@ void warn_once(LoadNotices& notices, std::string warning) {
 }
 
 }  // namespace
+
+void LoadNotices::note_zeros(std::string_view text, const model::DataType& type, const std::string& column) {
+  if (model::is_number(type.root) && text::has_leading_zero(text) && !leading_zeros.contains(column))
+    leading_zeros[column] = excerpt(text);
+  if (!type.is_nested() || !text.contains('0') || !text.contains('"') || leading_zeros.contains(column))
+    return;
+  const Result<text::Json> json = text::parse_json(text, type);
+  if (!json.ok()) return;
+  std::ignore = text::value_from(*json, type, [&](std::string_view leaf, const model::DataType& of, bool) {
+    note_zeros(leaf, of, column);
+    return Result<format::Value>(format::Value(std::string(leaf)));
+  });
+}
+
+void LoadNotices::warn_of_changed_values() {
+  if (rounded_time)
+    warnings.emplace_back("some times are more precise than their column, which drops the extra digits");
+  for (const auto& [column, text] : leading_zeros) {
+    warnings.push_back(
+        fmt::format("column {} holds numbers, so '{}' loses its leading zeros; a code needs a STRING column",
+                    excerpt(column), text));
+  }
+}
 
 std::string quantity_of(uint64_t count, std::string_view noun) {
   return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");

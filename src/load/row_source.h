@@ -19,8 +19,6 @@ namespace strom::load {
 
 // A pass that writes nothing updates its progress line after this many records.
 inline constexpr uint64_t kRecordsPerProgress = 1024;
-inline constexpr std::string_view kRoundedTimeWarning =
-    "some times are more precise than their column, which drops the extra digits";
 
 struct ReadOptions {
   text::CellRules cells;
@@ -51,6 +49,13 @@ struct LoadNotices {
   uint64_t empty_rows_skipped = 0;
   uint64_t headers_skipped = 0;
   bool rounded_time = false;
+  // By column, the first text whose leading zeros were lost.
+  std::map<std::string, std::string> leading_zeros;
+
+  // Call it for a text that was read as `type`, which is that of the column or of a part of it.
+  void note_zeros(std::string_view text, const model::DataType& type, const std::string& column);
+  // Adds the warnings of rounded times and lost zeros. Call it after the last record.
+  void warn_of_changed_values();
 };
 
 // Which of a table's columns a file supplies, and under which names.

@@ -116,6 +116,7 @@ class SequenceSource final : public RowSource {
     if (value.text && !contains(rules.nulls, *value.text)) {
       directory.cell = {.text = *value.text, .quoted = true};
       directory.value = text::parse_cell(*value.text, type, rules, notices_.rounded_time);
+      notices_.note_zeros(*value.text, type, columns_.schema().columns()[*position].name);
       // DuckDB 1 writes null this way.
       if (*value.text == "NULL" && holds_text(type))
         warn("keeping NULL in the directory name as text; use --null NULL if it means null");
@@ -150,6 +151,7 @@ class SequenceSource final : public RowSource {
     notices_.empty_rows_skipped += std::exchange(own.empty_rows_skipped, 0);
     notices_.headers_skipped += std::exchange(own.headers_skipped, 0);
     notices_.rounded_time = notices_.rounded_time || own.rounded_time;
+    notices_.leading_zeros.merge(own.leading_zeros);
   }
 
   const InputSet& input_;
