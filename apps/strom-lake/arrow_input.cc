@@ -140,6 +140,14 @@ Result<std::optional<std::vector<format::Value>>> scalars_as_text(const std::sha
   return values;
 }
 
+// Whether --evolve may let the column take a value of this type that it has refused.
+bool may_evolve(const arrow::DataType& stored, const model::DataType& column) {
+  if (column.is_nested()) return arrow::is_nested(stored.id());
+  const bool is_number = arrow::is_numeric(stored.id()) || arrow::is_decimal(stored.id());
+  if (load::holds_text(column)) return is_number || arrow::is_primitive(stored.id());
+  return is_number && model::is_number(column.root);
+}
+
 // Converts a slice of rows column by column, and row by row only to find which rows of a slice are bad.
 class ColumnarSource final : public load::RowSource {
  public:
@@ -164,6 +172,7 @@ class ColumnarSource final : public load::RowSource {
       slice_start_ = in_batch_;
       slice_end_ = in_batch_ + kInputSliceRows;
       slice_ = convert(*batch_->Slice(in_batch_, kInputSliceRows));
+      context_.notices.misfit.reset();  // Only the error of a single row is returned.
     }
     if (slice_.ok()) return std::move((*slice_)[static_cast<size_t>(in_batch_ - slice_start_)]);
     return std::move(STROM_TRY(convert(*batch_->Slice(in_batch_, 1))).front());
@@ -202,7 +211,11 @@ class ColumnarSource final : public load::RowSource {
       };
       auto values = sql::arrow_values(slice.columns()[i], columns[*at].type, context_.options.cells,
                                       context_.notices.rounded_time, first);
-      if (!values.ok()) return in_context(values.error(), "column {}", columns[*at].name);
+      if (!values.ok()) {
+        if (may_evolve(*slice.columns()[i]->type(), columns[*at].type))
+          context_.notices.misfit = columns[*at].name;
+        return in_context(values.error(), "column {}", columns[*at].name);
+      }
       for (size_t row = 0; row < rows.size(); ++row) rows[row].fields[*at] = std::move((*values)[row]);
     }
     return rows;

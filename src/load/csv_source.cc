@@ -4,6 +4,7 @@
 #include "base/display_text.h"
 #include "load/csv_header.h"
 #include "load/repeated_header.h"
+#include "model/number_types.h"
 
 namespace strom::load {
 namespace {
@@ -39,7 +40,11 @@ class CsvSource final : public RowSource {
       const model::Column& column = columns[*positions_[i]];
       if (is_null_cell(cell, column.type, rules)) continue;
       auto value = text::parse_cell(cell.text, column.type, rules, context_.notices.rounded_time);
-      if (!value.ok()) return in_context(value.error(), "column {}", column.name);
+      if (!value.ok()) {
+        if (column.type.is_nested() || (model::is_number(column.type.root) && is_any_number(cell.text)))
+          context_.notices.misfit = column.name;
+        return in_context(value.error(), "column {}", column.name);
+      }
       context_.notices.note_zeros(cell.text, column.type, column.name);
       row.fields[*positions_[i]] = *std::move(value);
     }
@@ -57,6 +62,12 @@ class CsvSource final : public RowSource {
   std::optional<double> progress() const override { return text_->progress(); }
 
  private:
+  bool is_any_number(std::string_view cell) const {
+    bool rounded = false;
+    return text::parse_cell(cell, model::DataType::float64(), context_.options.cells, rounded).ok() &&
+           !text::is_common_null_text(cell);
+  }
+
   Status start() {
     const ColumnMatcher& columns = context_.columns;
     for (uint64_t i = 0; i < context_.options.skip_lines && reader_.line() == i + 1; ++i)
@@ -82,6 +93,7 @@ class CsvSource final : public RowSource {
         header.names, [&](const std::string& name) { return columns.find(name).has_value(); });
     if (positions.ok() && !recognized)
       positions = Error{ErrorCode::kCorruptRecord, "the header names no column of the table"};
+    if (!recognized) context_.notices.misfit.reset();
     if (!positions.ok()) {
       const char* advice =
           !recognized ? "; use --no-header if the file has no header row, or check --delimiter" : "";

@@ -2,6 +2,7 @@
 
 #include "load/json_reader.h"
 #include "load/row_source.h"
+#include "model/number_types.h"
 #include "text/json_value.h"
 
 namespace strom::load {
@@ -38,7 +39,15 @@ class JsonSource final : public RowSource {
       if (!at) continue;
       column_ = &columns[*at];
       auto value = text::value_from(member, columns[*at].type, leaves_);
-      if (!value.ok()) return in_context(value.error(), "column {}", columns[*at].name);
+      if (!value.ok()) {
+        const model::DataType& type = column_->type;
+        // A number that is no integer is parsed as a binary value.
+        const bool is_number = member.is_number() || member.is_binary();
+        if (holds_text(type) ||
+            (type.is_nested() ? member.is_structured() : is_number && model::is_number(type.root)))
+          context_.notices.misfit = column_->name;
+        return in_context(value.error(), "column {}", column_->name);
+      }
       row.fields[*at] = *std::move(value);
     }
     return row;
