@@ -8,7 +8,6 @@
 #include "model/lake_layout.h"
 #include "model/mirror.h"
 #include "model/pipeline_rules.h"
-#include "model/refill.h"
 #include "model/table_index.h"
 
 namespace strom::model {
@@ -25,7 +24,7 @@ const Features& supported_features() {
       std::string(feature::kRegistryMetadata),  std::string(feature::kKafkaTimestamps),
       std::string(feature::kMirrors),           std::string(feature::kIngestColumnLists),
       std::string(feature::kHideExpired),       std::string(feature::kOrderedIndexes),
-      std::string(feature::kLogicalTypes),      std::string(feature::kRefills),
+      std::string(feature::kLogicalTypes),
   };
   return features;
 }

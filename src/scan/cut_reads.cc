@@ -5,7 +5,6 @@
 #include "columnar/arrow_status.h"
 #include "scan/cut.h"
 #include "scan/history/key_versions.h"
-#include "scan/refill_view.h"
 #include "scan/row_estimate.h"
 
 namespace strom::scan {
@@ -114,11 +113,7 @@ struct Rewind {
 
 Result<BatchStream> rewind_state(const ScanParts& parts, const tier::TableReader& reader,
                                  const SourceBucket& bucket, bool is_shared) {
-  const auto open = [&parts, reader, bucket]() -> Result<BucketState> {
-    BucketState state = STROM_TRY(reader.read_state(bucket));
-    STROM_TRY(check_stores_not_refilled(parts, {bucket}));
-    return state;
-  };
+  const auto open = [reader, bucket] { return reader.read_state(bucket); };
   return Rewind{parts, reader, bucket, open, true, is_shared}.run({});
 }
 

@@ -1,6 +1,5 @@
 #include "cli/output/listing.h"
 
-#include "cli/choice.h"
 #include "cli/output/row_sink.h"
 #include "json/json.h"
 #include "text/time_text.h"
@@ -9,7 +8,7 @@ namespace strom::app {
 
 void add_output_option(CLI::App& command, Output& output) {
   command.add_option("-o,--output", output, "Output format: table or json.")
-      ->transform(choice_of(
+      ->transform(CLI::CheckedTransformer(
           std::vector<std::pair<std::string, Output>>{{"table", Output::kTable}, {"json", Output::kJson}}))
       ->option_text("table|json");
 }

@@ -22,9 +22,8 @@ class StagedWrite {
   Status check_ahead();
   // See RowConverter::make() for `targets` and `utc`.
   Status stage(columnar::BatchStream batches, std::vector<size_t> targets, bool utc);
-  // The names of the staged rows' partitions.
+  // The names of the staged rows' partitions, until send().
   const std::set<std::string>& partitions() const { return partitions_; }
-  StagedRows& rows() { return rows_; }
   // `writer` is open for `table`, which has the columns of the plan's. It is finished afterwards.
   WriteOutcome send(TableWriter& writer, const model::TableInfo& table);
 
