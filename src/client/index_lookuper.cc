@@ -277,7 +277,8 @@ Task<Result<std::vector<RowValue>>> IndexLookuper::next(IndexLookup& lookup, Dea
   AttemptFailures failures(connection_.loop(), deadline);
   while (!lookup.done()) {
     Round round{lookup};
-    STROM_CO_TRY(co_await route(round, deadline));
+    if (Status routed = co_await route(round, deadline); !routed.ok())
+      co_return failures.note(std::move(routed).error());
     std::vector<Task<Status>> requests;
     requests.reserve(round.by_server.size());
     for (const auto& [server, asked] : round.by_server)

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "client/admin.h"
+#include "client/attempt_failures.h"
 #include "model/historical.h"
 #include "model/table_names.h"
 #include "rpc/messages/lookup.h"
@@ -273,21 +274,22 @@ Task<Result<Lookuper::Values>> Lookuper::find(const TableKeys* keys, LookupSende
                                               Routing routing) {
   auto round = std::make_shared<LookupRound>(connection_.loop(), rows.size());
   Backoff backoff(connection_.options().retry);
+  AttemptFailures failures(connection_.loop(), deadline);
   std::string reason;
   while (true) {
     round->failure.reset();
     Status asked = co_await ask(keys, sender, &rows, round, deadline, routing);
-    if (!asked.ok()) co_return std::move(asked).error();
+    if (!asked.ok()) co_return failures.note(std::move(asked).error());
     while (round->open > 0) {
       if (co_await round->answered.wait(deadline) == async::WaitResult::kReady) continue;
       co_return make_error(ErrorCode::kRequestTimeOut, "lookup in {} timed out{}", table_.path, reason);
     }
     if (!round->failure) break;
-    const Error failure =
-        model::with_table_name(*round->failure, table_.table_id, table_.path,
-                               [](model::PartitionId) { return std::optional<std::string>(); });
+    Error failure = model::with_table_name(*round->failure, table_.table_id, table_.path,
+                                           [](model::PartitionId) { return std::optional<std::string>(); });
     if (!may_pass(failure.code)) co_return failure;
     reason = ": " + failure.message;
+    failure = failures.note(std::move(failure));
     if (means_stale_metadata(failure.code)) forget_places();
     if (!co_await connection_.pause(pause_after(failure.code, backoff, connection_.random()), deadline))
       co_return failure;

@@ -8,7 +8,9 @@
 #include "async/sim_disk.h"
 #include "client/append_writer.h"
 #include "client/log_scanner.h"
+#include "client/lookuper.h"
 #include "tests/sim/client_world.h"
+#include "tests/sim/keyed_cluster.h"
 #include "tests/sim/seeds.h"
 
 namespace strom::sim {
@@ -363,6 +365,31 @@ TEST_F(ClientTest, AnAttemptThatTheDeadlineCutsShortKeepsTheReason) {
     cut_short += offsets.error().message.contains("the previous attempt failed") ? 1 : 0;
   }
   EXPECT_GT(cut_short, 0);
+}
+
+// Each of its retries begins with a request for metadata, which the deadline may cut short.
+TEST(ClientLookups, OfAnOfflineBucketKeepTheReasonWheneverTheyTimeOut) {
+  KeyedCluster site(1, {}, 1);
+  async::SimWorld& world = site.world();
+  const auto runtime = world.add_machine("reader").boot();
+  async::EventLoop& loop = runtime->loop(0);
+  const auto after = [&](async::Duration patience) { return Deadline::after(loop, patience); };
+  const client::ConnectionOptions options{.servers = {{"coordinator", 9123}}};
+  const auto connection =
+      run(world, loop, client::Connection::open(*runtime, loop, options, after(1min))).value();
+  const auto lookuper =
+      run(world, loop, client::Lookuper::open(*connection, site.path(), {}, after(1min))).value();
+  site.server(site.leader()).crash(async::Crash::kProcess);
+  ASSERT_FALSE(run(world, loop, lookuper->lookup({{1}}, after(1min))).ok());
+  int cut_short = 0;
+  for (auto patience = 200'000us; patience < 400'000us; patience += 100us) {
+    const std::string message = run(world, loop, lookuper->lookup({{1}}, after(patience))).error().message;
+    EXPECT_TRUE(message.contains("refused")) << message;
+    cut_short += message.contains("the previous attempt failed") ? 1 : 0;
+  }
+  EXPECT_GT(cut_short, 0);
+  run(world, loop, lookuper->close());
+  run(world, loop, connection->close());
 }
 
 }  // namespace
