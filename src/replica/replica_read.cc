@@ -18,10 +18,14 @@ constexpr size_t kScanReadBytes = 4 << 20;
 // The followers of a new leader take a few milliseconds, unless one of them is gone.
 constexpr async::Duration kCatchUpTime = std::chrono::seconds(5);
 
-Error no_projection(const model::TableBucket& bucket, std::string_view format) {
-  return make_error(ErrorCode::kInvalidColumnProjection,
-                    "bucket {}: column projection requires the ARROW log format; the table's format is {}",
-                    bucket, format);
+Status check_projection(const model::TableBucket& bucket, model::LogFormat format, const FetchSpec& spec) {
+  if (format != model::LogFormat::kArrow) {
+    return make_error(ErrorCode::kInvalidColumnProjection,
+                      "bucket {}: column projection requires the ARROW log format; the table's format is {}",
+                      bucket, model::to_string(format));
+  }
+  if (!spec.projection.empty()) return {};
+  return make_error(ErrorCode::kInvalidColumnProjection, "bucket {}: the projection has no columns", bucket);
 }
 
 }  // namespace
@@ -50,14 +54,10 @@ Task<Status> Replica::catch_up() {
 Task<Result<FetchAnswer>> Replica::fetch(FetchSpec spec) {
   auto self = shared_from_this();
   if (!serves_as_follower(spec)) STROM_CO_TRY(check_leads());
-  const bool arrow = table_->options.log_format == model::LogFormat::kArrow;
-  if (spec.project && !arrow) {
-    co_return no_projection(bucket(), model::to_string(table_->options.log_format));
-  }
-  if (spec.project && spec.projection.empty()) {
-    co_return make_error(ErrorCode::kInvalidColumnProjection, "bucket {}: the projection has no columns",
-                         bucket());
-  }
+  // A leader without followers only waits for its own disk, so its readers never get an earlier end.
+  if (!has_caught_up() && durability_->holds_commits() && decides_alone(state_))
+    STROM_CO_TRY(co_await catch_up());
+  if (spec.project) STROM_CO_TRY(check_projection(bucket(), table_->options.log_format, spec));
   FetchAnswer answer{.high_watermark = high_watermark_,
                      .records = {},
                      .next = spec.from,

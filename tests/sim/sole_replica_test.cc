@@ -46,6 +46,30 @@ class SoleReplicaRun {
     return unavailable;
   }
 
+  // The high watermark's checkpoint is older than the crash, and commits wait for the disk after it.
+  void fetch_after_crash() {
+    EXPECT_TRUE(server_.start().ok());
+    buckets_ = clients_.start(inspector_, false);
+    world_.run_for(500ms);
+    clients_.finish();
+    clients_.stop();
+    SimClient& client = inspector_.client();
+    const model::TableBucket bucket = buckets_.front();
+    const model::Offset end = sim::run(world_, client.loop(), client.latest_offset(bucket)).value();
+    EXPECT_GT(end, model::Offset(0));
+    server_.crash(async::Crash::kProcess);
+    const async::Instant writable = world_.now() + 300ms;
+    server_.machine().disk_image().fails = [this, writable](std::string_view, const std::string& path) {
+      return path.ends_with(".strom_isr_changes.tmp") && world_.now() < writable;
+    };
+    EXPECT_TRUE(server_.start().ok());
+    std::optional<model::Offset> first;
+    for (int attempt = 0; attempt < 100 && !first; ++attempt) first = fetch_watermark(bucket);
+    EXPECT_EQ(first, end);
+    inspector_.close();
+    EXPECT_TRUE(server_.stop().ok());
+  }
+
  private:
   using Values = std::vector<std::optional<std::string>>;
 
@@ -86,6 +110,17 @@ class SoleReplicaRun {
     for (const auto& value : answer.buckets[0].values)
       values.push_back(value ? std::optional(to_string(value->view())) : std::nullopt);
     return values;
+  }
+
+  std::optional<model::Offset> fetch_watermark(const model::TableBucket& bucket) {
+    rpc::FetchLogRequest request;
+    rpc::FetchLogRequest::Table& table = request.tables.emplace_back();
+    table.table = bucket.table;
+    table.buckets.push_back({bucket.partition, bucket.bucket, model::Offset(0), 0, std::nullopt});
+    SimClient& client = inspector_.client();
+    const auto answer = sim::run(world_, client.loop(), client.fetch(std::move(request)));
+    if (!answer.ok() || answer->tables.at(0).buckets.at(0).error) return std::nullopt;
+    return answer->tables[0].buckets[0].high_watermark;
   }
 
   bool has_all_rows(const model::TableBucket& bucket) {
@@ -140,6 +175,15 @@ TEST(SoleReplica, ServesAllRowsOrAnError) {
     if (HasFailure()) return;
   }
   if (many_seeds()) EXPECT_GT(unavailable, 0u);
+}
+
+TEST(SoleReplica, FirstFetchAfterACrashSeesAllRows) {
+  set_up_logging();
+  for (const uint64_t seed : seeds(8, 100)) {
+    SCOPED_TRACE(run_again(seed));
+    SoleReplicaRun(seed).fetch_after_crash();
+    if (HasFailure()) return;
+  }
 }
 
 }  // namespace
