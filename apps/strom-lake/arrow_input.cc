@@ -8,12 +8,14 @@
 #include <parquet/file_reader.h>
 
 #include "arrow_streams.h"
+#include "base/contains.h"
 #include "base/display_text.h"
 #include "columnar/arrow_status.h"
 #include "columnar/batch.h"
 #include "json/json.h"
 #include "load/common_type.h"
 #include "load/schema_guess.h"
+#include "model/number_types.h"
 #include "sql/write/arrow_values.h"
 
 namespace strom::app {
@@ -138,6 +140,14 @@ Result<std::optional<std::vector<format::Value>>> scalars_as_text(const std::sha
   return values;
 }
 
+// Whether --evolve may let the column take a value of this type that it has refused.
+bool may_evolve(const arrow::DataType& stored, const model::DataType& column) {
+  if (column.is_nested()) return arrow::is_nested(stored.id());
+  const bool is_number = arrow::is_numeric(stored.id()) || arrow::is_decimal(stored.id());
+  if (load::holds_text(column)) return is_number || arrow::is_primitive(stored.id());
+  return is_number && model::is_number(column.root);
+}
+
 // Converts a slice of rows column by column, and row by row only to find which rows of a slice are bad.
 class ColumnarSource final : public load::RowSource {
  public:
@@ -162,6 +172,7 @@ class ColumnarSource final : public load::RowSource {
       slice_start_ = in_batch_;
       slice_end_ = in_batch_ + kInputSliceRows;
       slice_ = convert(*batch_->Slice(in_batch_, kInputSliceRows));
+      context_.notices.misfit.reset();  // Only the error of a single row is returned.
     }
     if (slice_.ok()) return std::move((*slice_)[static_cast<size_t>(in_batch_ - slice_start_)]);
     return std::move(STROM_TRY(convert(*batch_->Slice(in_batch_, 1))).front());
@@ -176,6 +187,14 @@ class ColumnarSource final : public load::RowSource {
   }
 
  private:
+  Status note_zeros(const std::shared_ptr<arrow::Array>& array, const model::DataType& type,
+                    const std::string& column) {
+    if (!model::is_number(type.root) && !type.is_nested()) return {};
+    return sql::for_each_text(array, [&](std::string_view text) {
+      if (!contains(context_.options.cells.nulls, text)) context_.notices.note_zeros(text, type, column);
+    });
+  }
+
   Result<std::vector<format::RowValue>> convert(const arrow::RecordBatch& slice) {
     const auto& columns = context_.columns.schema().columns();
     std::vector<format::RowValue> rows(static_cast<size_t>(slice.num_rows()),
@@ -183,10 +202,20 @@ class ColumnarSource final : public load::RowSource {
     for (size_t i = 0; i < positions_.size(); ++i) {
       const std::optional<size_t> at = positions_[i];
       if (!at) continue;
-      auto values = sql::arrow_values(
-          slice.columns()[i], columns[*at].type, context_.options.cells, context_.notices.rounded_time,
-          context_.options.json_as_text ? scalars_as_text : sql::ConversionOverride());
-      if (!values.ok()) return in_context(values.error(), "column {}", columns[*at].name);
+      const auto first =
+          [&](const std::shared_ptr<arrow::Array>& array,
+              const model::DataType& type) -> Result<std::optional<std::vector<format::Value>>> {
+        STROM_TRY(note_zeros(array, type, columns[*at].name));
+        if (context_.options.json_as_text) return scalars_as_text(array, type);
+        return std::optional<std::vector<format::Value>>();
+      };
+      auto values = sql::arrow_values(slice.columns()[i], columns[*at].type, context_.options.cells,
+                                      context_.notices.rounded_time, first);
+      if (!values.ok()) {
+        if (may_evolve(*slice.columns()[i]->type(), columns[*at].type))
+          context_.notices.misfit = columns[*at].name;
+        return in_context(values.error(), "column {}", columns[*at].name);
+      }
       for (size_t row = 0; row < rows.size(); ++row) rows[row].fields[*at] = std::move((*values)[row]);
     }
     return rows;

@@ -1,5 +1,7 @@
 #include "admin/replacement_notices.h"
 
+#include <algorithm>
+
 #include <fmt/ranges.h>
 
 #include "base/quantity.h"
@@ -15,11 +17,23 @@ std::string partitions_phrase(const std::vector<std::string>& names) {
   return fmt::format("{} partitions ({})", names.size(), text::abridged_list(names));
 }
 
+std::string refill_phrase(const client::Replacement& replacement) {
+  const bool removes =
+      replacement.kind == to_string(model::Replacement::Kind::kTruncate) && !replacement.undoes;
+  const std::optional<int64_t> rows = replacement.rows;
+  return fmt::format(
+      "{} {} {}{}", removes ? "removed" : "replaced", rows ? std::to_string(*rows) : "the",
+      rows == 1 ? "row" : "rows",
+      replacement.scope.entries.empty() ? "" : " of partition " + replacement.scope.to_string());
+}
+
 }  // namespace
 
 std::string replacement_summary(const client::Replacement& replacement) {
   std::vector<std::string> parts;
   if (replacement.undoes) parts.push_back(fmt::format("undid replacement {}", *replacement.undoes));
+  if (replacement.is_refill())
+    return (parts.empty() ? "" : parts.front() + ", and ") + refill_phrase(replacement);
   if (!replacement.added_partitions.empty())
     parts.push_back("brought back " + partitions_phrase(replacement.added_partitions));
   const bool is_alter = replacement.kind == to_string(model::Replacement::Kind::kAlter);
@@ -35,11 +49,22 @@ std::string replacement_notice(const client::Replacement& replacement) {
   const std::string what = fmt::format("table {}: {}", replacement.path, replacement_summary(replacement));
   if (!replacement.id || !replacement.obstacle.empty())
     return fmt::format("{}; this cannot be undone, because {}", what, replacement.obstacle);
-  return fmt::format("{}; `strom table undo {} --id {}{}` can undo this for {}, until {}{}", what,
-                     replacement.path, *replacement.id, replacement.incomplete ? " --accept-loss" : "",
-                     format_duration(Millis(replacement.deadline - replacement.time)),
-                     text::timestamp_text({replacement.deadline.value, 0}, "Z"),
-                     replacement.incomplete ? ", but may lack the newest rows" : "");
+  return fmt::format(
+      "{}; `strom table undo {} --id {}{}` can undo this for {}, until {}{}{}", what, replacement.path,
+      *replacement.id, replacement.incomplete ? " --accept-loss" : "",
+      format_duration(Millis(replacement.deadline - replacement.filled.value_or(replacement.time))),
+      text::timestamp_text({replacement.deadline.value, 0}, "Z"),
+      replacement.incomplete ? ", but may lack the newest rows" : "",
+      replacement.is_refill()
+          ? fmt::format("; `strom table purge {}` gives up the old rows earlier", replacement.path)
+          : "");
+}
+
+std::string pending_lake_notice(const model::TablePath& table, std::string_view reason) {
+  return fmt::format(
+      "other engines still see the earlier rows of {} in the lake, until the servers have committed the "
+      "change; see `strom lake status`{}{}",
+      table, reason.empty() ? "" : ": ", reason);
 }
 
 std::string purge_notice(const std::vector<client::Replacement>& purged) {
@@ -47,7 +72,8 @@ std::string purge_notice(const std::vector<client::Replacement>& purged) {
   std::vector<std::string> ids;
   ids.reserve(purged.size());
   for (const client::Replacement& one : purged) ids.push_back(fmt::format("{}", one.id.value()));
-  return fmt::format("deleted the kept partitions of {}, so {} {} can no longer be undone",
+  return fmt::format("deleted the kept {} of {}, so {} {} can no longer be undone",
+                     std::ranges::any_of(purged, &client::Replacement::is_refill) ? "rows" : "partitions",
                      purged.front().path, ids.size() == 1 ? "replacement" : "replacements",
                      text::abridged_list(ids));
 }

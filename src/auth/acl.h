@@ -86,7 +86,9 @@ struct Resource {
   friend auto operator<=>(const Resource&, const Resource&) = default;
   static Resource cluster() { return {}; }
   static Resource database(std::string name) { return {ResourceType::kDatabase, std::move(name)}; }
-  static Resource table(const model::TablePath& path) { return {ResourceType::kTable, path.to_string()}; }
+  static Resource table(const model::TablePath& path) {
+    return {ResourceType::kTable, model::public_path(path).to_string()};
+  }
   static Resource group(std::string id) { return {ResourceType::kGroup, std::move(id)}; }
   static Resource transactional_id(std::string id) { return {ResourceType::kTransactionalId, std::move(id)}; }
   static Resource kafka_cluster() { return {ResourceType::kKafkaCluster, std::string(kKafkaClusterName)}; }

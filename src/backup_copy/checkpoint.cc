@@ -101,7 +101,8 @@ Result<TableCopy> parse_table_copy(std::string_view text, const Checkpoint& chec
                   .files = files_in(document),
                   .lake = std::nullopt};
   if (document.has("lake")) table.lake = lake_in(document.object("lake"));
-  if (model::invalid_name_reason(table.path.database) || model::invalid_name_reason(table.path.table))
+  if (model::invalid_name_reason(table.path.database) ||
+      model::invalid_name_reason(model::public_name(table.path.table)))
     document.reject("table", "invalid name");
   if (!std::ranges::all_of(table.files,
                            [&](const File& one) { return !!checkpoint.relative_path(one.path); }))

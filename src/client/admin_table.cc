@@ -62,6 +62,7 @@ Result<model::TableInfo> info_of(const model::TablePath& path, const proto::GetT
   info.bucket_count_epoch = response.bucket_count_epoch();
   info.enforces_ttl = response.enforces_ttl();
   info.purged = model::Timestamp(response.purged());
+  info.refill = STROM_TRY(model::Refill::parse_json(response.refill()));
   return info;
 }
 

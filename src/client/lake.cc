@@ -165,6 +165,10 @@ Task<Result<std::string>> LakeClient::prepare(model::TablePath path, model::Tabl
     request.set_strom_removal_id(options.removed->removal);
     request.set_strom_removed_rows(options.removed->rows);
   }
+  if (options.refill != 0) {
+    request.set_strom_refill(options.refill);
+    request.set_strom_removed_rows(options.refill_rows);
+  }
   auto* entry = request.add_bucket_offsets();
   entry->set_table_id(table.value);
   set_path(entry->mutable_table_path(), path);

@@ -68,6 +68,9 @@ struct LakePrepareOptions {
   bool has_lake_only_rows = false;  // the snapshot has rows that the servers do not
   // kFencedTieringEpoch unless the removal's client still waits.
   std::optional<model::RemovedRows> removed = std::nullopt;
+  // The snapshot is the one commit of the refill with this count, and removes so many rows.
+  int64_t refill = 0;
+  int64_t refill_rows = 0;
 };
 
 struct LakeTableStatus {

@@ -1,7 +1,7 @@
 #include "client/replacements.h"
 
 #include "client/call.h"
-#include "rpc/proto/dropped.pb.h"
+#include "client/replacement_messages.h"
 #include "rpc/proto/partition.pb.h"
 #include "rpc/proto/table.pb.h"
 
@@ -10,8 +10,6 @@ namespace strom::client {
 using async::Deadline;
 using async::Task;
 using rpc::ApiKey;
-
-namespace {
 
 Replacement read_replacement(const proto::PbReplacement& from) {
   Replacement replacement{
@@ -30,8 +28,14 @@ Replacement read_replacement(const proto::PbReplacement& from) {
     replacement.removed_partitions.push_back(partition.name());
     replacement.removed_ids.emplace_back(partition.id());
   }
+  for (const proto::PbKeyValue& entry : from.scope())
+    replacement.scope.entries.emplace_back(entry.key(), entry.value());
+  replacement.is_running = from.is_running();
+  if (from.has_filled_ms()) replacement.filled = model::Timestamp(from.filled_ms());
   return replacement;
 }
+
+namespace {
 
 template <ApiKey kKey>
 Task<Result<std::vector<Replacement>>> ask_for_replacements(Connection& connection, model::TablePath path,

@@ -1,6 +1,6 @@
-// Statements that remove partitions but can be undone, and what becomes of them: list, undo and purge. Lives
-// on: the connection's loop. Usage: docs/guides/tables.md. Fluss has no counterpart: the statements work on
-// its servers and keep nothing, and the other calls return kUnsupportedVersion.
+// Statements that remove partitions or rows but can be undone, and what becomes of them: list, undo and
+// purge. Lives on: the connection's loop. Usage: docs/guides/tables.md. Fluss has no counterpart: the
+// statements work on its servers and keep nothing, and the other calls return kUnsupportedVersion.
 #pragma once
 
 #include <optional>
@@ -15,7 +15,7 @@ namespace strom::client {
 struct Replacement {
   model::TablePath path;
   std::optional<model::ReplacementId> id = std::nullopt;  // It is absent if nothing is kept.
-  std::string kind = {};                                  // "drop-partition" or "alter"
+  std::string kind = {};  // "drop-partition", "alter", "overwrite" or "truncate"
   std::optional<model::ReplacementId> undoes = std::nullopt;
   model::Timestamp time = {};
   model::Timestamp deadline = model::kNoTimestamp;
@@ -26,6 +26,15 @@ struct Replacement {
   std::vector<std::string> added_partitions = {};
   std::optional<int64_t> rows = std::nullopt;  // that the servers had just before the removal
   std::optional<int64_t> local_bytes = std::nullopt;
+  // The others are for an overwrite or a truncation.
+  model::PartitionSpec scope = {};  // It is empty for the whole table.
+  bool is_running = false;
+  std::optional<model::Timestamp> filled = std::nullopt;  // when the servers had all new rows
+
+  bool is_refill() const {
+    return kind == to_string(model::Replacement::Kind::kOverwrite) ||
+           kind == to_string(model::Replacement::Kind::kTruncate);
+  }
 };
 
 struct PartitionDrop {
@@ -59,6 +68,7 @@ struct Undone {
 };
 // Restores the table's options and partitions, with their IDs and offsets. Partitions that have taken their
 // names are dropped and kept. It needs READ and the rights of the original statement, and can be repeated.
+// The undo of a refill is then still running; client::Refill follows it.
 // Errors: kInvalidTable, and kIneligibleReplica if rows may be lost without `accept_loss`.
 async::Task<Result<Undone>> undo_replacement(Connection& connection, model::TablePath path,
                                              model::ReplacementId id, bool accept_loss,

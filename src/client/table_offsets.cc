@@ -42,6 +42,7 @@ Task<Status> ask_table_offsets(Channel channel, model::TableId table, std::vecto
     if (how.source_marks != nullptr && entry.has_source_end())
       (*how.source_marks)[bucket] = {model::Offset(entry.source_end()),
                                      model::SourcePosition(entry.unsettled())};
+    if (how.refills != nullptr) (*how.refills)[bucket] = entry.refills();
     if (how.loss_epochs != nullptr && entry.has_loss_epoch())
       (*how.loss_epochs)[bucket] = model::LeaderEpoch(entry.loss_epoch());
   }

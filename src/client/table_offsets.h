@@ -49,6 +49,8 @@ struct OffsetListing {
   // It receives the rows of the KV stores that keep a count.
   std::map<model::TableBucket, CountedRows>* row_counts = nullptr;
   std::map<model::TableBucket, SourceMarks>* source_marks = nullptr;
+  // It receives Refill::count, as the leaders know it.
+  std::map<model::TableBucket, int64_t>* refills = nullptr;
 };
 
 // The offsets of each partition, in their order, as Admin::offsets() returns them. Partitions on servers that

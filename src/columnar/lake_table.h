@@ -171,6 +171,7 @@ class LakeTable {
 
   // Drops or rewrites the files that have matching rows (row_removal.h). No version of a removed key stays in
   // a file. There is always a transaction: after its commit, earlier snapshots expire by their age alone.
+  // It can then write the buckets of the partitions with Scope::kAll.
   // Based on the last refresh(); memory is bounded. kInvalidTable if such a file cannot be rewritten.
   virtual Result<PendingRemoval> remove_rows(const RowRemoval& removal) = 0;
 

@@ -10,6 +10,7 @@
 #include "coordinator/load.h"
 #include "coordinator/release_guard.h"
 #include "coordinator/removal_commit.h"
+#include "coordinator/replace/refill.h"
 #include "coordinator/restore_election.h"
 #include "model/node_paths.h"
 
@@ -25,6 +26,7 @@ namespace {
 constexpr size_t kMaxQueuedEvents = 1024;
 constexpr async::Duration kToldWithin = 5s;  // how long an answer waits for the servers to have heard
 constexpr async::Duration kLayoutConfirmedWithin = 25s;  // below the request timeout of clients
+constexpr async::Duration kRefillAwaitedFor = 20s;       // likewise
 // Paths and data of one part. ZooKeeper takes a megabyte at most, and has as much again to say of small
 // nodes.
 constexpr size_t kMaxCommitBytes = 256 * 1024;
@@ -55,7 +57,7 @@ bool asks_for_metadata(const Event& event) {
   return is_one_of<CreateDatabase, AlterDatabase, DropDatabase, CreateTable, AlterTable, DropTable,
                    CreatePartition, DropPartition, AlterClusterConfigs, DeleteRecords, AttachSpans,
                    UndropTable, ChangeDropped, ReserveTable, AttachTable, CreateView, DropView,
-                   ReleaseReplacements>(event);
+                   ReleaseReplacements, BeginRefill, DecideRefill, AdvanceRefill>(event);
 }
 
 // A leader that has not heard of a new layout would apply projections to the wrong columns.
@@ -196,12 +198,21 @@ Task<Status> Coordinator::submit(Event event, std::string client) {
 }
 
 Task<Result<Answer>> Coordinator::decide(Event event, std::string client) {
-  if (leads_ &&
-      is_one_of<CreateTable, CreatePartition, StartRebalance, TagServers, UndropTable, AttachTable>(event))
+  if (leads_ && awaits_refill(state_, event)) STROM_CO_TRY(co_await await_refill(event));
+  if (leads_ && is_one_of<CreateTable, CreatePartition, StartRebalance, TagServers, UndropTable, AttachTable,
+                          BeginRefill>(event))
     co_await await_server_changes();
   auto pending = STROM_CO_TRY(enqueue(std::move(event)));
   pending->client = std::move(client);
   co_return co_await answer_of(std::move(pending));
+}
+
+Task<Status> Coordinator::await_refill(const Event& event) {
+  const async::Deadline limit = scope_.deadline_after(kRefillAwaitedFor);
+  while (leads_ && awaits_refill(state_, event) && !limit.passed(loop_) && !limit.stopped())
+    co_await changed_.wait(limit);
+  STROM_CO_TRY(check_leads());
+  co_return check_refill_guard(state_, event);
 }
 
 Result<std::shared_ptr<Coordinator::Pending>> Coordinator::enqueue(Event event) {
@@ -304,7 +315,7 @@ Task<void> Coordinator::handle(std::shared_ptr<Pending> pending) {
     adjust->defer_shrinks = defers_shrinks_(adjust->leader);
   Plan made = plan(state_, config_.settings, {pending->event, now, runtime_.random()});
   if (made.reply.ok() && !made.writes.empty() &&
-      is_one_of<CreateTable, CreatePartition, ReserveTable, AttachTable>(pending->event))
+      is_one_of<CreateTable, CreatePartition, ReserveTable, AttachTable, BeginRefill>(pending->event))
     made.reply = creation_refusal_;
   // A write would show whether another coordinator leads by now. One that stood still for a while does not
   // know it, and would answer from what was true then.

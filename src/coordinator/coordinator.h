@@ -55,6 +55,9 @@ class Coordinator {
   }
   // The same for an event that may be answered with a LakeDdl, which submit() treats as an error.
   async::Task<Result<Answer>> decide(Event event, std::string client = {});
+  // Waits a limited time for the refill that the event must not disturb, if there is one, and then refuses
+  // it.
+  async::Task<Status> await_refill(const Event& event);
   // What the answer would be now, without doing anything.
   Status check(const Event& event) const;
   // Sends the table's metadata to all live servers; kRequestTimeOut unless each confirms it in time.

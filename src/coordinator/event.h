@@ -119,6 +119,7 @@ struct DropTable {
   bool ignore_if_missing = false;
   std::optional<TableId> id = std::nullopt;        // A table with another ID counts as missing.
   std::optional<KeepDropped> keep = std::nullopt;  // absent: its data is deleted, and it gets no entry
+  bool is_successor = false;                       // No request can drop one.
 };
 struct UndropTable {
   TableId table;
@@ -160,6 +161,7 @@ struct CreatePartition {
   bool ignore_if_exists = false;
   bool historical = false;  // the system partition, which only the coordinator creates; `spec` is ignored
   uint64_t mirror = 0;      // as in AlterTable
+  bool is_swap = false;     // A refill has checked the limit and the partition's time before its decision.
 };
 struct DropPartition {
   TablePath path;
@@ -171,8 +173,49 @@ struct DropPartition {
   // If it is set, a partition with another ID counts as missing.
   std::optional<PartitionId> id = std::nullopt;
   std::optional<KeepReplaced> keep = std::nullopt;
+  bool is_swap = false;  // `keep` then names the record of the table's refill.
 };
-// Deletes what the table's replacements keep.
+// Takes a replacement's ID, and with `with_rows` creates the table's successor.
+struct BeginRefill {
+  TableId table;
+  model::SchemaId schema;
+  ReplacementId id;
+  model::RefillScope scope = {};
+  bool with_rows = false;
+};
+// The scope's rows are from now on those of the successor, those that `undoes` has replaced, or none.
+struct DecideRefill {
+  TableId table;
+  model::SchemaId schema;
+  KeepReplaced keep;
+  model::RefillScope scope = {};
+  std::optional<TableId> successor = std::nullopt;
+  int64_t successor_records = 0;
+  std::optional<ReplacementId> undoes = std::nullopt;  // It has not swapped partitions, and gives the scope.
+  bool is_forced = false;  // The table's refill cannot finish, so this one need not wait for it.
+};
+// It has no effect unless the table's refill has this ID, and is at the step before.
+struct AdvanceRefill {
+  enum class Kind : uint8_t {
+    kCut,  // It also raises the start offsets of an unpartitioned log.
+    kFill,
+    kFinish,
+    kAbandon,
+    kAttend,  // A client waits again.
+    kLose,
+    kAccept,  // The lost refill ends with the rows that the buckets have.
+  };
+  TableId table;
+  ReplacementId id;
+  Kind kind = Kind::kCut;
+  int64_t rows = -1;  // that were replaced; negative if unknown
+  // The others are for kCut.
+  model::RefillCut cut = {};
+  std::map<TableBucket, LeaderEpoch> leaders = {};  // They have told the ends.
+  model::Refill::LakeStep lake = model::Refill::LakeStep::kNone;
+  std::optional<Timestamp> held_since = std::nullopt;
+};
+// Deletes what the table's replacements keep. A record that an unfinished refill needs goes afterwards.
 struct ReleaseReplacements {
   TableId table;
   std::optional<ReplacementId> id = std::nullopt;       // only this one
@@ -362,7 +405,7 @@ using Event =
                  CancelRebalance, ContinueRebalance, TagServers, StopServer, CrashVerdict, MoveLeaders,
                  ReplicasFailed, RetryReplicas, ReplicasStopped, DeleteRecords, AttachSpans, ReturnBuckets,
                  StallVerdicts, UndropTable, ChangeDropped, ReserveTable, AttachTable, CreateView, DropView,
-                 ReleaseReplacements>;
+                 ReleaseReplacements, BeginRefill, DecideRefill, AdvanceRefill>;
 
 // What an event that has an `Answer` is answered with, besides that it took place.
 using Answer =

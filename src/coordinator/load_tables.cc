@@ -175,6 +175,10 @@ Task<Status> load_replacement(Metastore& store, async::EventLoop& loop, State& s
   ReplacementState replacement{STROM_CO_TRY(model::Replacement::parse_json(text))};
   const model::Replacement& record = replacement.record;
   if (record.id != id) co_return make_error(ErrorCode::kUnknownServerError, "{} is corrupt", root);
+  if (record.is_refill()) {
+    const auto cut = STROM_CO_TRY(co_await read_node(store, node_paths::replacement_cut(id)));
+    if (!cut.empty()) replacement.cut = STROM_CO_TRY(model::RefillCut::parse_json(record.table, cut));
+  }
   std::vector<PartitionState*> partitions;
   for (const std::string& name : STROM_CO_TRY(co_await store.children(root + "/partitions"))) {
     partitions.push_back(&replacement.partitions[name]);

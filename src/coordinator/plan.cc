@@ -1,11 +1,13 @@
 #include "coordinator/plan.h"
 
+#include <array>
 #include <map>
 
 #include "coordinator/dropped/plan.h"
 #include "coordinator/mirror_guard.h"
 #include "coordinator/rebalance/moves.h"
 #include "coordinator/replace/plan.h"
+#include "coordinator/replace/refill.h"
 #include "coordinator/views.h"
 #include "coordinator/wal/rules.h"
 #include "model/node_paths.h"
@@ -13,6 +15,10 @@
 namespace strom::coordinator {
 
 namespace {
+
+Plan or_refusal(Result<Plan> made) {
+  return made.ok() ? *std::move(made) : Plan{.reply = std::move(made).error()};
+}
 
 struct Planner {
   const State& state;
@@ -35,6 +41,15 @@ struct Planner {
   }
   Plan operator()(const ReleaseReplacements& event) const {
     return plan_release_replacements(state, settings, event);
+  }
+  Plan operator()(const BeginRefill& event) const {
+    return or_refusal(plan_begin_refill(state, settings, event, input));
+  }
+  Plan operator()(const DecideRefill& event) const {
+    return or_refusal(plan_decide_refill(state, settings, event, input.now));
+  }
+  Plan operator()(const AdvanceRefill& event) const {
+    return or_refusal(plan_advance_refill(state, event, input.now));
   }
   Plan operator()(const ReserveTable& event) const {
     return plan_reserve_table(state, settings, event, input.now);
@@ -101,7 +116,17 @@ struct Name {
     if (event.kind == ChangeDropped::Kind::kProtect) return "protect dropped table";
     return event.kind == ChangeDropped::Kind::kForget ? "forget dropped table" : "delete dropped table";
   }
-  std::string_view operator()(const ReleaseReplacements&) const { return "delete kept partitions"; }
+  std::string_view operator()(const ReleaseReplacements&) const { return "delete kept rows"; }
+  std::string_view operator()(const BeginRefill&) const { return "begin refill"; }
+  std::string_view operator()(const DecideRefill& event) const {
+    return event.undoes ? "undo" : "decide refill";
+  }
+  std::string_view operator()(const AdvanceRefill& event) const {
+    constexpr std::array kNames = {"cut refill",           "fill table",    "finish refill",
+                                   "abandon refill",       "attend refill", "give up refill",
+                                   "accept partial refill"};
+    return kNames.at(static_cast<size_t>(event.kind));
+  }
   std::string_view operator()(const ReserveTable&) const { return "reserve table"; }
   std::string_view operator()(const AttachTable&) const { return "attach table"; }
   std::string_view operator()(const CreatePartition&) const { return "create partition"; }
@@ -139,6 +164,8 @@ struct Name {
 
 Plan plan(const State& state, const Settings& settings, const Input& input) {
   if (Status allowed = check_mirror_guard(state, input.event); !allowed.ok())
+    return Plan{.reply = std::move(allowed)};
+  if (Status allowed = check_refill_guard(state, input.event); !allowed.ok())
     return Plan{.reply = std::move(allowed)};
   Plan made = std::visit(Planner{state, settings, input}, input.event);
   STROM_CHECK(made.reply.ok() || (made.writes.empty() && made.changes.empty() && made.sends.empty()),

@@ -142,6 +142,16 @@ model::TableInfo table_info(const TableState& table);
 // caches.
 void tell_leaders(const State& state, std::vector<BucketLeadership> buckets, MetadataUpdate update,
                   Plan& plan);
+// Adds to `plan` the sends that tell all servers of the table's registration and schema.
+void tell_table(const State& state, const TableState& table, Plan& plan);
+// Returns the replicas of a new table's buckets: those of `chosen`, unless it is empty. A partitioned table
+// has none.
+Result<model::BucketAssignments> assign_new_table(const State& state, const Settings& settings,
+                                                  const model::TableRegistration& table,
+                                                  const std::vector<std::vector<ServerId>>& chosen,
+                                                  uint64_t random);
+// Adds to `plan` a table that has the next ID, and no buckets yet.
+void publish_new_table(const State& state, TableState table, model::BucketAssignments assignment, Plan& plan);
 // Adds to `plan` all that drops a table that is there.
 void drop_table(const State& state, const Settings& settings, const TableState& table, Plan& plan);
 // Its part that takes the table out of the state and the servers' caches.

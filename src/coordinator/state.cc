@@ -34,6 +34,7 @@ std::optional<BucketPlace> State::find_bucket(const TableBucket& bucket) const {
 
 bool State::has_tables(const std::string& database) const {
   auto first = tables.lower_bound(TablePath{database, ""});
+  while (first != tables.end() && model::successor_number(first->first.table)) ++first;
   return first != tables.end() && first->first.database == database;
 }
 
@@ -202,6 +203,7 @@ struct Apply {
     state.next_replacement_id = std::max(state.next_replacement_id, id.value + 1);
   }
   void operator()(const EraseReplacement& change) const { state.replacements.erase(change.id); }
+  void operator()(const SetNextReplacement& change) const { state.next_replacement_id = change.id; }
   void operator()(const PutConfig& change) const { state.config = change.config; }
   void operator()(const PutRemoteDirCredits& change) const { state.remote_dir_credits = change.credits; }
   void operator()(const SetNextIds& change) const {

@@ -91,6 +91,7 @@ struct ReplacementState {
   // They are as they were dropped, but have no buckets if a restore or an older release has removed those.
   std::map<std::string, PartitionState> partitions = {};
   PartitionSeal seal = {};  // of the diskless partitions that it is about to keep; it is not stored
+  std::optional<model::RefillCut> cut = std::nullopt;
 };
 
 struct ViewState {
@@ -189,7 +190,7 @@ struct State {
   const TableState* find_table(const TablePath& path) const;
   const TableState* find_table(TableId id) const;
   std::optional<BucketPlace> find_bucket(const TableBucket& bucket) const;
-  bool has_tables(const std::string& database) const;
+  bool has_tables(const std::string& database) const;  // Successors do not count.
   bool is_rebalancing() const { return rebalance && rebalance->task.is_running(); }
   bool is_silent(ServerId server) const { return stalls.contains(server) && stalls.at(server).silent; }
   // Returns whether a verdict says that control requests do not arrive.
@@ -363,6 +364,9 @@ struct PutReplacement {
 struct EraseReplacement {
   ReplacementId id;
 };
+struct SetNextReplacement {
+  int64_t id;
+};
 struct PutConfig {
   model::DynamicConfig config;
 };
@@ -373,13 +377,13 @@ struct SetNextIds {
   int64_t next_table_id;
   int64_t next_partition_id;
 };
-using Change =
-    std::variant<PutDatabase, EraseDatabase, PutTable, EraseTable, PutPartition, ErasePartition,
-                 PutLeadership, PutReplicas, PutSnapshots, PutRemoteLog, PutLakeTable, PutLease, EraseLease,
-                 PutProducer, EraseProducer, PutGarbage, EraseGarbage, PutServer, EraseServer, PutRebalance,
-                 PutProgress, PutServerTags, PutStopping, PutCrashed, PutStalls, PutFailure, EraseFailure,
-                 PutKnownServers, PutDeletion, EraseDeletion, PutConfig, PutRemoteDirCredits, SetNextIds,
-                 PutDropped, EraseDropped, PutView, EraseView, PutReplacement, EraseReplacement>;
+using Change = std::variant<PutDatabase, EraseDatabase, PutTable, EraseTable, PutPartition, ErasePartition,
+                            PutLeadership, PutReplicas, PutSnapshots, PutRemoteLog, PutLakeTable, PutLease,
+                            EraseLease, PutProducer, EraseProducer, PutGarbage, EraseGarbage, PutServer,
+                            EraseServer, PutRebalance, PutProgress, PutServerTags, PutStopping, PutCrashed,
+                            PutStalls, PutFailure, EraseFailure, PutKnownServers, PutDeletion, EraseDeletion,
+                            PutConfig, PutRemoteDirCredits, SetNextIds, PutDropped, EraseDropped, PutView,
+                            EraseView, PutReplacement, EraseReplacement, SetNextReplacement>;
 
 void apply(State& state, const Change& change);
 

@@ -145,6 +145,9 @@ struct PrintChange {
   std::string operator()(const PutReplacement& change) const {
     return "put " + print_replacement(change.replacement);
   }
+  std::string operator()(const SetNextReplacement& change) const {
+    return fmt::format("next replacement {}", change.id);
+  }
   std::string operator()(const EraseReplacement& change) const {
     return fmt::format("erase replacement {}", change.id);
   }

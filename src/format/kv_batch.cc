@@ -168,19 +168,28 @@ Buffer ValueBatchBuilder::finish() && {
   return batch;
 }
 
-Result<std::vector<KvValue>> parse_value_batch(ByteView bytes) {
+template <class Value, class Parse>
+static Result<std::vector<Value>> read_value_batch(ByteView bytes, Parse parse) {
   constexpr size_t kLeastRecordSize = kKvLengthSize + sizeof(int16_t);
   const ByteView batch = STROM_TRY(cut_batch(bytes, kValueBatchHeaderSize, "value batch"));
   if (batch.size() < bytes.size()) return leftover("value batch", bytes.size() - batch.size());
   const int32_t count = STROM_TRY(read_count(batch, kValueCountOffset, "value batch"));
   ByteReader reader(batch.subspan(kValueBatchHeaderSize), "value batch");
-  std::vector<KvValue> values;
+  std::vector<Value> values;
   values.reserve(capacity_for(count, reader.remaining(), kLeastRecordSize));
   for (int32_t i = 0; i < count; ++i) {
-    values.push_back(STROM_TRY(KvValue::parse(STROM_TRY(read_record(reader, "value batch")))));
+    values.push_back(STROM_TRY(parse(STROM_TRY(read_record(reader, "value batch")))));
   }
   if (reader.remaining() > 0) return leftover("value batch", reader.remaining());
   return values;
+}
+
+Result<std::vector<KvValue>> parse_value_batch(ByteView bytes) {
+  return read_value_batch<KvValue>(bytes, [](ByteView record) { return KvValue::parse(record); });
+}
+
+Result<std::vector<ByteView>> split_value_batch(ByteView bytes) {
+  return read_value_batch<ByteView>(bytes, [](ByteView record) { return Result<ByteView>(record); });
 }
 
 }  // namespace strom::format

@@ -115,5 +115,7 @@ class ValueBatchBuilder {
 // The values of the batch at the start of `bytes`, as views into it; no more bytes may follow. Errors as
 // KvBatchView.
 Result<std::vector<KvValue>> parse_value_batch(ByteView bytes);
+// Returns its records unparsed, as a scan with keys needs them.
+Result<std::vector<ByteView>> split_value_batch(ByteView bytes);
 
 }  // namespace strom::format

@@ -52,5 +52,8 @@ struct StateChange {
 // schema's rows. Records that say what was before (-U) are left out. kCorruptRecord.
 Result<std::vector<StateChange>> read_changes(const format::LogBatchView& batch, const TableRows& table,
                                               const format::KeyEncoder& keys);
+// Does the same, but returns every record, each with its row.
+Result<std::vector<StateChange>> read_all_images(const format::LogBatchView& batch, const TableRows& table,
+                                                 const format::KeyEncoder& keys);
 
 }  // namespace strom::kv

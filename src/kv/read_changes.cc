@@ -18,8 +18,13 @@ namespace {
 // Turns the records of one batch into changes, as fields of rows in the format of the state.
 class ChangeReader {
  public:
-  ChangeReader(const format::LogBatchView& batch, const TableRows& table, const format::KeyEncoder& keys)
-      : batch_(batch), table_(table), keys_(keys), newest_(table.format, table.schemas->latest().row_type) {
+  ChangeReader(const format::LogBatchView& batch, const TableRows& table, const format::KeyEncoder& keys,
+               bool all_images)
+      : batch_(batch),
+        table_(table),
+        keys_(keys),
+        all_images_(all_images),
+        newest_(table.format, table.schemas->latest().row_type) {
     // Columns that were added after the batch stay null.
     fields_.resize(newest_.arity());
     changes_.reserve(static_cast<size_t>(batch.record_count()));
@@ -40,6 +45,7 @@ class ChangeReader {
   const format::LogBatchView& batch_;
   const TableRows& table_;
   const format::KeyEncoder& keys_;
+  const bool all_images_;
   RowLayout newest_;
   std::vector<FieldBytes> fields_;
   std::vector<StateChange> changes_;
@@ -74,7 +80,7 @@ Status ChangeReader::convert_fields() {
 
 Status ChangeReader::add(ChangeType type) {
   const model::Offset offset = batch_.base_offset() + next_++;
-  if (type == ChangeType::kUpdateBefore) return {};
+  if (type == ChangeType::kUpdateBefore && !all_images_) return {};
   if (type == ChangeType::kAppendOnly) {
     return make_error(ErrorCode::kCorruptRecord, "unexpected append-only record at changelog offset {}",
                       offset);
@@ -84,7 +90,7 @@ Status ChangeReader::add(ChangeType type) {
   change.offset = offset;
   change.type = type;
   STROM_TRY(keys_.encode(table_.format, fields_, change.key));
-  if (type == ChangeType::kDelete) return {};
+  if (type == ChangeType::kDelete && !all_images_) return {};
   // As format::KvValue::encode() writes it.
   constexpr size_t kSchemaSize = sizeof(int16_t);
   Buffer& value = change.value.emplace(kSchemaSize + newest_.joined_size(fields_));
@@ -128,21 +134,31 @@ Status ChangeReader::read_rows(const model::DataType& row_type) {
   return {};
 }
 
-}  // namespace
-
-Result<std::vector<StateChange>> read_changes(const format::LogBatchView& batch, const TableRows& table,
-                                              const format::KeyEncoder& keys) {
+Result<std::vector<StateChange>> read_images(const format::LogBatchView& batch, const TableRows& table,
+                                             const format::KeyEncoder& keys, bool all_images) {
   const Schemas::Entry* schema = table.schemas->find(batch.schema());
   if (schema == nullptr) {
     return make_error(ErrorCode::kCorruptRecord,
                       "the batch at offset {} has schema ID {}, but the table's latest is {}",
                       batch.base_offset(), batch.schema(), table.schemas->latest_id());
   }
-  ChangeReader reader(batch, table, keys);
+  ChangeReader reader(batch, table, keys, all_images);
   if (!schema->is_prefix) STROM_TRY(reader.convert_from(schema->row_type));
   const bool arrow = table.options.log_format == model::LogFormat::kArrow;
   STROM_TRY(arrow ? reader.read_arrow(schema->row_type) : reader.read_rows(schema->row_type));
   return reader.take();
+}
+
+}  // namespace
+
+Result<std::vector<StateChange>> read_changes(const format::LogBatchView& batch, const TableRows& table,
+                                              const format::KeyEncoder& keys) {
+  return read_images(batch, table, keys, false);
+}
+
+Result<std::vector<StateChange>> read_all_images(const format::LogBatchView& batch, const TableRows& table,
+                                                 const format::KeyEncoder& keys) {
+  return read_images(batch, table, keys, true);
 }
 
 }  // namespace strom::kv

@@ -16,9 +16,10 @@ struct Scan::Reader {
 
 Result<ScanPage> read_scan_page(StoreCursor& cursor, ValueReader& values, Scan::PageSize size) {
   format::ValueBatchBuilder page;
-  const auto add_unless_full = [&page, size](ByteView value) {
+  const auto add_unless_full = [&page, &cursor, size](ByteView value) {
     if (page.record_count() >= size.rows || (page.size() >= size.bytes && page.record_count() > 0))
       return false;
+    if (size.with_keys) page.add(cursor.key());
     page.add(value);
     return true;
   };
@@ -49,6 +50,7 @@ Task<Result<ScanPage>> Scan::next(PageSize size) {
                          "and start a new scan");
   }
   reading_ = true;
+  size.with_keys = with_keys_;
   auto page = co_await async::run_on(runtime_.pool(), loop_, [reader = reader_, size] {
     return read_scan_page(*reader->cursor, reader->values, size);
   });

@@ -32,12 +32,16 @@ class Scan {
   Scan& operator=(const Scan&) = delete;
   ~Scan();  // after end()
 
+  // Makes all pages have the keys too.
+  void add_keys() { with_keys_ = true; }
+
   // What it shows.
   const StateMark& mark() const { return mark_; }
 
   struct PageSize {
     size_t bytes = std::numeric_limits<size_t>::max();   // the last row may go beyond it; there is always one
     int64_t rows = std::numeric_limits<int32_t>::max();  // at least 1
+    bool with_keys = false;                              // Each row's key precedes it as a record of its own.
   };
   // The next rows; none only when there are no more. Holds no files until the next call. One call at a time,
   // and none after an error: kNotLeaderOrFollower after the end; those of the store.
@@ -56,6 +60,7 @@ class Scan {
   StateMark mark_;
   std::shared_ptr<Reader> reader_;  // null: all is free
   std::function<void()> told_;
+  bool with_keys_ = false;
   bool reading_ = false;
   bool ending_ = false;
   async::WaitList changed_;  // reading_ or reader_

@@ -4,6 +4,7 @@
 #include "client/admin.h"
 #include "client/lake_recovery.h"
 #include "client/lake_removal.h"
+#include "client/refill.h"
 #include "model/lake_layout.h"
 #include "model/lake_vectors.h"
 
@@ -29,6 +30,7 @@ class Round {
     const client::TieringHeartbeat permit{.worker = std::move(worker)};
     STROM_CO_TRY(co_await coordinator_.heartbeat(permit, deadline()));
     STROM_CO_TRY(co_await reconcile());
+    if (table_.refill.is_active() && record_.node.refilled < table_.refill.count) co_return co_await refill();
     const bool has_late_updates =
         removal && client::may_get_late_updates(connection_, table_, removal->partition);
     // Leaders learn only readable offsets, so such a removal is left to the next round.
@@ -61,18 +63,21 @@ class Round {
     const Status compacted = co_await compact(written.commits || removes);
     // A restore may have fenced the cluster during the round.
     STROM_CO_TRY(co_await coordinator_.heartbeat(permit, deadline()));
-    const Status cleaned = co_await lake_.clean_up(registered_->id);
+    // A refill that was decided since may need the snapshot that this round began with.
+    if (has_committed_ && !STROM_CO_TRY(co_await schema_is_current())) co_return true;
+    const Status cleaned = co_await lake_.clean_up(registered_->id, table_.refill.held_snapshot);
     if (!compacted.ok()) co_return in_step("compaction failed", compacted.error());
     if (!cleaned.ok()) co_return in_step("snapshot expiry failed", cleaned.error());
     // Paimon's manifests describe the removed files until the next commit.
     co_return written.more || removes;
   }
 
-  // Records of a newer schema would lose its new columns.
+  // Records of a newer schema would lose its new columns, and those of a later refill need their own round.
   Task<Result<bool>> schema_is_current() {
     const model::TableInfo now =
         STROM_CO_TRY(co_await client::Admin(connection_).table(table_.path, deadline()));
-    co_return now.table_id == table_.table_id&& now.schema_id == table_.schema_id;
+    co_return now.table_id == table_.table_id&& now.schema_id == table_.schema_id&& now.refill.count ==
+        table_.refill.count;
   }
 
  private:
@@ -150,7 +155,34 @@ class Round {
     STROM_CO_TRY(
         co_await coordinator_.commit({table_.path, table_.table_id, id, path, record_.offsets}, deadline()));
     registered_ = model::LakeSnapshotEntry{id, path};
+    has_committed_ = true;
     co_return Status();
+  }
+
+  // The lake keeps the old rows until the buckets have all new ones. Returns whether it has committed.
+  Task<Result<bool>> refill() {
+    RefillOrder order{table_.refill};
+    if (order.refill.step != model::Refill::Step::kFilled) co_return false;
+    const auto cut_of = [this](model::ReplacementId id) {
+      return client::replacement_cut(connection_, table_, id, deadline());
+    };
+    if (order.refill.lake == model::Refill::LakeStep::kRestore) {
+      order.undone = STROM_CO_TRY(co_await cut_of(order.refill.undoes.value_or(model::ReplacementId(0))));
+    } else if (table_.options.kv_ttl) {
+      // A restore keeps no record.
+      auto own = co_await cut_of(order.refill.id);
+      if (own.code() != ErrorCode::kInvalidTable) order.own = STROM_CO_TRY(std::move(own));
+    }
+    const Written written = STROM_CO_TRY(co_await lake_.refill(record_, order));
+    if (!STROM_CO_TRY(co_await schema_is_current())) co_return true;
+    for (const auto& [bucket, offset] : written.offsets) record_.offsets[bucket] = offset;
+    const client::LakePrepareOptions options{.has_lake_only_rows = !registered_ && seen_.current,
+                                             .refill = order.refill.count,
+                                             .refill_rows = written.removed_rows};
+    STROM_CO_TRY(co_await commit_prepared(STROM_CO_TRY(co_await prepare(options))));
+    log_info("lake", "committed refill table={} snapshot={} records={} removed_rows={}", table_.path,
+             registered_->id, written.records, written.removed_rows);
+    co_return true;
   }
 
   // Returns false if the removal's client is gone, or the table's schema has changed. A snapshot is committed
@@ -199,6 +231,7 @@ class Round {
   model::LakeRecord record_;  // its offsets advance with the round
   model::LakeSighting seen_;
   std::optional<model::LakeSnapshotEntry> registered_;
+  bool has_committed_ = false;
 };
 
 }  // namespace

@@ -17,6 +17,14 @@ struct Written {
   model::LakeOffsets offsets;  // at least of the buckets that advanced
   int64_t records = 0;
   bool more = false;  // it stopped before the high watermarks
+  int64_t removed_rows = 0;
+};
+
+// The one commit of a refill.
+struct RefillOrder {
+  model::Refill refill;
+  model::RefillCut undone = {};  // It is set for LakeStep::kRestore.
+  model::RefillCut own = {};     // It is set for a table with a row TTL, whose KV stores may lack new rows.
 };
 
 // The lake's side of a round, for one table and schema. One call at a time. Implementations:
@@ -39,12 +47,14 @@ class TableTiering {
   virtual void set_whole_round(bool /*is_whole*/) {}
   // Opens a transaction on the last refresh(), even if no row matches. Returns how many rows it removes.
   virtual async::Task<Result<int64_t>> remove(model::RemovalOrderPtr order, model::LakeOffsets tiered) = 0;
+  // Opens a transaction on the last refresh() that replaces all rows of the refill's scope (REP-2).
+  virtual async::Task<Result<Written>> refill(model::LakeRecord record, RefillOrder order) = 0;
   // Commits the open transaction, unless another tiering snapshot came first; returns the snapshot's ID.
   virtual async::Task<Result<int64_t>> commit(std::string offsets_path) = 0;
   // Discards the open transaction, if any.
   virtual async::Task<void> abort() = 0;
-  // Pins the registered snapshot, and deletes what has expired.
-  virtual async::Task<Status> clean_up(int64_t registered) = 0;
+  // Pins the registered snapshot, and deletes what has expired before the snapshot `held`.
+  virtual async::Task<Status> clean_up(int64_t registered, std::optional<int64_t> held) = 0;
   // Makes the running and all later calls end soon. May be called during one.
   virtual void cancel() = 0;
   // An estimate of the lake metadata that stays in memory between rounds.

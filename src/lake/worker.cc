@@ -140,7 +140,8 @@ Task<Result<bool>> Worker::open_and_run(client::TieringClaim claim) {
       info.descriptor() != table.info.descriptor())
     table.lake = open_table_(info);
   model::RemovalOrderPtr removal = std::move(claim.removal);
-  const bool may_skip = removal == nullptr && info.modified == table.info.modified &&
+  const bool may_skip = removal == nullptr && !info.refill.is_active() &&
+                        info.modified == table.info.modified &&
                         may_skip_idle_round(claim, table.previous, std::ssize(tables_));
   table.info = std::move(info);
   table.previous = std::move(claim);

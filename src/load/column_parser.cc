@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "model/number_types.h"
+
 namespace strom::load {
 
 ColumnParser::ColumnParser(ReadContext context, const client::RowRouter* router)
@@ -12,7 +14,8 @@ ColumnParser::ColumnParser(ReadContext context, const client::RowRouter* router)
   for (const model::DataField& field : row_type_->fields) {
     columns_.push_back({.type = &field.type,
                         .parse = text::plain_cell_parser(field.type, context.options.cells),
-                        .is_text = holds_text(field.type)});
+                        .is_text = holds_text(field.type),
+                        .has_numbers = model::is_number(field.type.root) || field.type.is_nested()});
   }
   for (const size_t position : context.columns.wanted()) {
     if (!columns_[position].type->nullable) required_.push_back(position);
@@ -45,6 +48,9 @@ std::optional<size_t> ColumnParser::set_cells(const CsvRecord& record, format::C
     const Column& column = columns_[position];
     const text::CsvCell& cell = record.cells[i];
     if (is_null_cell(cell, *column.type, rules)) continue;
+    // Most numbers start with another digit, and are spared the call.
+    if (column.has_numbers && !cell.text.empty() && (cell.text[0] < '1' || cell.text[0] > '9'))
+      context_.notices.note_zeros(cell.text, *column.type, row_type_->fields[position].name);
     if (column.parse(cell.text, block, position)) {
       if (column.is_text) bytes += cell.text.size();
       continue;

@@ -25,6 +25,7 @@ class ColumnParser {
     const model::DataType* type;
     text::PlainCellParser parse;
     bool is_text;
+    bool has_numbers;  // It is a number, or is nested.
   };
   // These return the size of the values without their fixed share, or nothing if the record is bad.
   std::optional<size_t> set_cells(const CsvRecord& record, format::ColumnBlock& block, bool& rounded) const;

@@ -23,17 +23,21 @@ Result<std::vector<std::string>> csv_column_names(const CsvHeader& header, bool 
   for (size_t i = 0; i < (no_header ? header.fields : header.names.size()); ++i) {
     names.push_back(no_header ? fmt::format("column{}", i + 1)
                               : std::string(text::trim_spaces(header.names[i])));
-    if (names[i].empty() && i > 0) {
-      return make_error(ErrorCode::kCorruptRecord,
-                        "field {} of the header has no name; use --no-header if the file has no header row",
-                        i + 1);
-    }
     if (!is_utf8(names[i])) {
       return make_error(ErrorCode::kCorruptRecord,
                         "the header is not UTF-8; give the encoding, such as --encoding windows-1252");
     }
   }
   return names;
+}
+
+// The header's unnamed fields at the end are columns once a row has a value in them.
+void add_unnamed_columns(std::span<const text::CsvCell> cells, size_t fields, CsvGuess& guess) {
+  for (size_t i = guess.names.size(); cells.size() <= fields && i < cells.size(); ++i) {
+    if (text::trim_spaces(cells[i].text).empty()) continue;
+    guess.names.resize(i + 1);
+    guess.types.resize(i + 1);
+  }
 }
 
 // After an error, the reader is at the record that caused it.
@@ -49,6 +53,7 @@ Status guess_from_rows(text::CsvReader& reader, const CsvHeader& header, const t
     schema.count_records(1, text.progress());
     if (guess.has_index && guess.index_counts_rows && !cells[0].text.empty())
       guess.index_counts_rows = counter.is_next(text::trim_spaces(cells[0].text));
+    add_unnamed_columns(cells, header.fields, guess);
     if (Status width =
             check_record_width(cells, {.named = guess.names.size(), .fields = header.fields}, options);
         !width.ok()) {
@@ -116,10 +121,11 @@ void add_guessed_columns(const CsvGuess& guess, char delimiter, const text::Cell
         return type.has_decimal_comma() || (delimiter == ';' && type.has_unread_number());
       });
   if (decimal_commas) schema.note_decimal_commas();
-  for (size_t i = 0; i < guess.names.size(); ++i) {
+  const std::vector<std::string> names = numbered_names(guess.names);
+  for (size_t i = 0; i < names.size(); ++i) {
     const bool index = i == 0 && guess.has_index;
     if (index && guess.index_counts_rows) continue;
-    schema.add_csv_column(index ? index_column_name(guess.names, i) : guess.names[i], guess.types[i]);
+    schema.add_csv_column(index ? index_column_name(names, i) : names[i], guess.types[i]);
   }
 }
 

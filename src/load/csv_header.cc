@@ -1,6 +1,8 @@
 #include "load/csv_header.h"
 
 #include <algorithm>
+#include <map>
+#include <set>
 
 #include "base/display_text.h"
 
@@ -47,6 +49,22 @@ Result<CsvHeader> peek_header(text::CsvReader& reader, const ReadOptions& option
   if (!best) return failure;
   STROM_TRY(reader.peek(best->dialect));
   return *std::move(best);
+}
+
+std::vector<std::string> numbered_names(std::vector<std::string> names) {
+  std::set<std::string> taken;
+  for (const std::string& name : names) taken.insert(folded_name(name));
+  std::map<std::string, size_t> numbers;  // It has the last number that each name was given.
+  for (size_t i = 0; i < names.size(); ++i) {
+    const std::string name(text::trim_spaces(names[i]));
+    if (name.empty() ? i == 0 : numbers.try_emplace(name, 1).second) continue;
+    names[i] = name.empty() ? fmt::format("column{}", i + 1) : name;
+    const std::string stem = names[i];
+    size_t blank_number = 1;
+    size_t& number = name.empty() ? blank_number : numbers[name];
+    while (!taken.insert(folded_name(names[i])).second) names[i] = fmt::format("{}_{}", stem, ++number);
+  }
+  return names;
 }
 
 Result<CsvHeader> find_header(text::CsvReader& reader, const ReadContext& context) {

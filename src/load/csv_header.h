@@ -23,6 +23,10 @@ struct CsvHeader {
 Result<CsvHeader> peek_header(text::CsvReader& reader, const ReadOptions& options,
                               const std::function<size_t(const std::vector<std::string>&)>& score);
 
+// Returns the names of a header with none repeated or blank: the second `total` becomes `total_2`, and a
+// blank third name `column3`. A blank first name stays, since it marks an index.
+std::vector<std::string> numbered_names(std::vector<std::string> names);
+
 // Reads up to and including the line that names the table's columns. If no line does, returns the first that
 // is not blank, and the rest of the file cannot be read.
 Result<CsvHeader> find_header(text::CsvReader& reader, const ReadContext& context);

@@ -4,6 +4,7 @@
 #include "base/display_text.h"
 #include "load/csv_header.h"
 #include "load/repeated_header.h"
+#include "model/number_types.h"
 
 namespace strom::load {
 namespace {
@@ -39,7 +40,12 @@ class CsvSource final : public RowSource {
       const model::Column& column = columns[*positions_[i]];
       if (is_null_cell(cell, column.type, rules)) continue;
       auto value = text::parse_cell(cell.text, column.type, rules, context_.notices.rounded_time);
-      if (!value.ok()) return in_context(value.error(), "column {}", column.name);
+      if (!value.ok()) {
+        if (column.type.is_nested() || (model::is_number(column.type.root) && is_any_number(cell.text)))
+          context_.notices.misfit = column.name;
+        return in_context(value.error(), "column {}", column.name);
+      }
+      context_.notices.note_zeros(cell.text, column.type, column.name);
       row.fields[*positions_[i]] = *std::move(value);
     }
     return row;
@@ -56,6 +62,12 @@ class CsvSource final : public RowSource {
   std::optional<double> progress() const override { return text_->progress(); }
 
  private:
+  bool is_any_number(std::string_view cell) const {
+    bool rounded = false;
+    return text::parse_cell(cell, model::DataType::float64(), context_.options.cells, rounded).ok() &&
+           !text::is_common_null_text(cell);
+  }
+
   Status start() {
     const ColumnMatcher& columns = context_.columns;
     for (uint64_t i = 0; i < context_.options.skip_lines && reader_.line() == i + 1; ++i)
@@ -76,11 +88,12 @@ class CsvSource final : public RowSource {
     fields_ = header.fields;
     if (fields_ == 1 && context_.options.cells.decimal_comma && !context_.options.delimiter)
       dialect_.delimiter = ';';
-    auto positions = columns.match(header.names, context_.notices);
+    auto positions = columns.match(column_names(header), context_.notices);
     const bool recognized = std::ranges::any_of(
         header.names, [&](const std::string& name) { return columns.find(name).has_value(); });
     if (positions.ok() && !recognized)
       positions = Error{ErrorCode::kCorruptRecord, "the header names no column of the table"};
+    if (!recognized) context_.notices.misfit.reset();
     if (!positions.ok()) {
       const char* advice =
           !recognized ? "; use --no-header if the file has no header row, or check --delimiter" : "";
@@ -89,6 +102,24 @@ class CsvSource final : public RowSource {
     positions_ = *std::move(positions);
     repeated_header_ = RepeatedHeader(header.names, context_.options);
     return {};
+  }
+
+  // Numbers repeated and blank names. Blank ones at the end count only if the table has their columns.
+  std::vector<std::string> column_names(const CsvHeader& header) {
+    std::vector<std::string> given = header.names;
+    given.resize(header.fields);
+    std::vector<std::string> names = numbered_names(given);
+    while (names.size() > header.names.size() && !context_.columns.find(names.back())) names.pop_back();
+    std::string numbered;
+    for (size_t i = 0; i < names.size(); ++i) {
+      if (names[i] != given[i])
+        numbered += fmt::format("{}field {} as {}", numbered.empty() ? "" : ", ", i + 1, names[i]);
+    }
+    if (!numbered.empty()) {
+      context_.notices.warnings.push_back(
+          fmt::format("the header has repeated or empty names; reading {}", excerpt(numbered, 300)));
+    }
+    return names;
   }
 
   // A row of empty fields is what a spreadsheet leaves at its end, but also how a row of nulls is written.

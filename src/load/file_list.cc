@@ -9,6 +9,7 @@
 #include <fnmatch.h>
 
 #include "base/contains.h"
+#include "base/display_text.h"
 #include "base/strings.h"
 #include "load/directory_values.h"
 #include "load/file_warnings.h"
@@ -141,6 +142,17 @@ Result<std::vector<std::string>> expand_argument(const std::string& argument, Fi
                     glob && !argument.contains("**") ? ", and only ** matches across directories" : "");
 }
 
+// The error quotes only the scheme, because the rest of a URL may have a password or a signature.
+Status refuse_url(const std::string& argument) {
+  const size_t end = argument.find("://");
+  std::error_code ignored;
+  if (end == std::string::npos || end == 0 || argument.find('/') < end || fs::exists(argument, ignored))
+    return {};
+  return make_error(ErrorCode::kInvalidConfig,
+                    "expected a local path, found a URL ({}://…); download the file, and give its path",
+                    excerpt(argument.substr(0, end)));
+}
+
 // A pipe has no canonical path, and is known by its name.
 std::string file_identity(const std::string& path) {
   std::error_code reason;
@@ -155,6 +167,7 @@ Result<FileList> list_files(const std::vector<std::string>& arguments) {
   FileWarnings warnings(list.warnings);
   std::map<std::string, size_t> listed;
   for (const std::string& argument : arguments) {
+    STROM_TRY(refuse_url(argument));
     if (arguments.size() > 1 && is_job_marker(fs::path(argument).filename().native())) continue;
     std::vector<std::string> paths = STROM_TRY(expand_argument(argument, warnings));
     for (std::string& path : paths) {

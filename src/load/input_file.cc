@@ -161,7 +161,7 @@ Result<std::vector<model::Column>> InputFile::infer_columns(LoadNotices& notices
 Status InputFile::inspect(SchemaGuess& schema, LoadNotices& notices) {
   if (!regular_)
     return make_error(ErrorCode::kInvalidConfig,
-                      "--from reads its input more than once, so save it to a file first");
+                      "--from and --evolve read their input more than once, so save it to a file first");
   ReadOptions& options = arguments_.read;
   options.json_as_text = true;
   if (arguments_.format == FileFormat::kJson) return infer_json_columns(*STROM_TRY(text()), options, schema);

@@ -23,8 +23,13 @@ struct FileArguments {
   ReadOptions read;
   uint64_t skip_rows = 0;
   bool dry_run = false;
+  bool has_evolve_option = false;
+  bool evolve = false;       // The command calls evolve_table() before it loads.
   std::string shown_name;    // If set, it stands for the path in messages and gives the extension.
   LoadHook* hook = nullptr;  // If set, it outlives the load.
+
+  // Whether messages may recommend --evolve.
+  bool offers_evolve() const { return has_evolve_option && !evolve && !read.no_header; }
 };
 
 // Returns kByName if the extension is not that of a supported format.

@@ -2,6 +2,7 @@
 
 #include "load/json_reader.h"
 #include "load/row_source.h"
+#include "model/number_types.h"
 #include "text/json_value.h"
 
 namespace strom::load {
@@ -36,8 +37,17 @@ class JsonSource final : public RowSource {
     for (const auto& [name, member] : members) {
       const std::optional<size_t> at = *position++;
       if (!at) continue;
+      column_ = &columns[*at];
       auto value = text::value_from(member, columns[*at].type, leaves_);
-      if (!value.ok()) return in_context(value.error(), "column {}", columns[*at].name);
+      if (!value.ok()) {
+        const model::DataType& type = column_->type;
+        // A number that is no integer is parsed as a binary value.
+        const bool is_number = member.is_number() || member.is_binary();
+        if (holds_text(type) ||
+            (type.is_nested() ? member.is_structured() : is_number && model::is_number(type.root)))
+          context_.notices.misfit = column_->name;
+        return in_context(value.error(), "column {}", column_->name);
+      }
       row.fields[*at] = *std::move(value);
     }
     return row;
@@ -57,6 +67,7 @@ class JsonSource final : public RowSource {
       return format::Value();
     if (!is_string && (wants_bytes || (wants_text && !options.json_as_text)))
       return text::unexpected_cell(text, type, "put it in quotes");
+    if (is_string) context_.notices.note_zeros(text, type, column_->name);
     return text::parse_cell(text, type, is_string ? options.cells : typed_, context_.notices.rounded_time);
   }
 
@@ -66,7 +77,8 @@ class JsonSource final : public RowSource {
   const text::CellRules typed_;
   const text::LeafParser leaves_ = std::bind_front(&JsonSource::parse_leaf, this);
   std::string_view record_;
-  std::vector<std::string> names_;  // of the previous record
+  const model::Column* column_ = nullptr;  // Its value is being parsed.
+  std::vector<std::string> names_;         // of the previous record
   std::optional<std::vector<std::optional<size_t>>> positions_;
 };
 

@@ -52,15 +52,6 @@ Status load_into(Writer& writer, WriteRows<Writer> write, const InputSet& input,
   return Loader(input, columns, writer.table().is_partitioned() ? &router : nullptr, rows, session).run();
 }
 
-// All but those whose values the servers assign.
-std::vector<std::string> writable_columns(const model::Schema& schema) {
-  std::vector<std::string> names;
-  for (const model::Column& column : schema.columns()) {
-    if (!contains(schema.auto_increment_columns(), column.name)) names.push_back(column.name);
-  }
-  return names;
-}
-
 // It runs on the session's loop.
 client::WriterOptions writer_options_of(const InputSet& input, admin::Session& session) {
   const LoadHook* hook = input.arguments().hook;
@@ -99,7 +90,7 @@ Status check_before_creating(const model::TablePath& path, const model::TableDes
     return reword(checked.error(), "{}. The table was not created", checked.error().message);
   // The load prints the same warnings.
   if (!input.arguments().dry_run) return {};
-  if (notices.rounded_time) notices.warnings.emplace_back(kRoundedTimeWarning);
+  notices.warn_of_changed_values();
   for (const std::string& warning : notices.warnings) fmt::print(stderr, "warning: {}\n", printable(warning));
   return {};
 }

@@ -102,6 +102,7 @@ Status Loader::take_record() {
     return {};
   }
   if (!input_.arguments().read.skip_bad_rows) return bytes.error();
+  notices_.misfit.reset();
   if (++bad_rows_ <= kBadRowsShown) {
     notices_.warnings.push_back(
         fmt::format("skipping {}: {}", place_text(current_place()), bytes.error().message));
@@ -139,6 +140,13 @@ void Loader::report_to(LoadHook& hook, const Status& read, const Status& flushed
   if (input_.is_text() && place.position > 0) hook.stopped_line = place.position;
 }
 
+// `resume_at` is the number of records that a repetition must skip.
+std::string Loader::evolve_advice(uint64_t resume_at) const {
+  if (!input_.arguments().offers_evolve() || !notices_.misfit || pipeline_.failed_at()) return "";
+  return fmt::format(". To let the table's columns follow the input, use --evolve{}",
+                     resume_at > 0 ? fmt::format(" --skip-rows {}", resume_at) : "");
+}
+
 Error Loader::report_failure(const Status& read, const Status& flushed, uint64_t acknowledged) const {
   if (!flushed.ok()) {
     const std::string hint =
@@ -155,7 +163,7 @@ Error Loader::report_failure(const Status& read, const Status& flushed, uint64_t
   }
   const RecordPlace place = pipeline_.failed_at().value_or(current_place());
   std::string message = fmt::format("{}: {}", place_text(place), read.error().message);
-  if (input_.arguments().dry_run) return {read.code(), message};
+  if (input_.arguments().dry_run) return {read.code(), message + evolve_advice(input_.arguments().skip_rows)};
   message += fmt::format(". The {} before it {} {}", quantity_of(acknowledged, "row"),
                          acknowledged == 1 ? "was" : "were", writer_.done);
   const size_t files = input_.members().size();
@@ -163,7 +171,7 @@ Error Loader::report_failure(const Status& read, const Status& flushed, uint64_t
   if (place.record > acknowledged || text::interrupted() || (files > 1 && place.record > 0))
     message += fmt::format("; resume with {}--skip-rows {}", files > 1 ? "the same files and " : "",
                            std::max(place.record, input_.arguments().skip_rows));
-  return {read.code(), message};
+  return {read.code(), message + evolve_advice(std::max(place.record, input_.arguments().skip_rows))};
 }
 
 void Loader::print_summary(uint64_t acknowledged) const {
@@ -196,9 +204,11 @@ Status Loader::run() {
     flushed = flush();
   }
   session_.run([&](Deadline) { return writer_.close(); });
-  if (source_ == nullptr) return in_context(read.error(), "{}", input_.name());
+  if (source_ == nullptr)
+    return reword(read.error(), "{}: {}{}", input_.name(), read.error().message,
+                  evolve_advice(input_.arguments().skip_rows));
   if (read.ok() && flushed.ok() && good_rows_ > 0) columns_.note_unsupplied(notices_);
-  if (notices_.rounded_time) notices_.warnings.emplace_back(kRoundedTimeWarning);
+  notices_.warn_of_changed_values(input_.arguments().offers_evolve());
   if (notices_.empty_rows_kept > 0) {
     notices_.warnings.push_back(fmt::format(
         "{} {}; use --skip-empty-rows to leave out such rows", quantity_of(notices_.empty_rows_kept, "row"),

@@ -32,6 +32,7 @@ class Loader {
   std::string place_text(const RecordPlace& place) const;
   void note_skipping();
   void report_to(LoadHook& hook, const Status& read, const Status& flushed) const;
+  std::string evolve_advice(uint64_t resume_at) const;
   Error report_failure(const Status& read, const Status& flushed, uint64_t acknowledged) const;
 
   const InputSet input_;

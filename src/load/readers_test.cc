@@ -1,8 +1,10 @@
 // The CSV and JSON readers find the same records however their input is cut into chunks.
 #include <random>
+#include <set>
 
 #include <gtest/gtest.h>
 
+#include "load/csv_header.h"
 #include "load/json_reader.h"
 #include "text/cell_text.h"
 #include "text/csv.h"
@@ -47,6 +49,23 @@ TEST(CsvReader, FindsRecordsAndTheirLines) {
     EXPECT_EQ(csv_records("1\n\"a", chunk), (Records{"1:1|", "unterminated quote"}));
     EXPECT_EQ(csv_records("\"a\"b", chunk), (Records{"expected ',' after the closing quote, found 'b'"}));
     EXPECT_EQ(csv_records("", chunk), Records{});
+  }
+}
+
+TEST(CsvHeader, NumberedNamesAreDistinctAndFirstOccurrencesStay) {
+  EXPECT_EQ(numbered_names({"", "a", "a", "", "a_2"}), (Records{"", "a", "a_3", "column4", "a_2"}));
+  const Records samples{"", "a", "A", "a_2", "column2", "column3", "column2_2"};
+  for (unsigned seed = 1; seed <= 500; ++seed) {
+    std::mt19937 random(seed);
+    Records given(1 + random() % 8);
+    for (std::string& name : given) name = samples[random() % samples.size()];
+    const Records names = numbered_names(given);
+    ASSERT_EQ(std::set<std::string>(names.begin(), names.end()).size(), given.size()) << "seed " << seed;
+    std::set<std::string> seen;
+    for (size_t i = 0; i < given.size(); ++i) {
+      const bool stays = given[i].empty() ? i == 0 : seen.insert(given[i]).second;
+      ASSERT_EQ(names[i] == given[i], stays) << "seed " << seed;
+    }
   }
 }
 

@@ -1,12 +1,16 @@
 #include "load/row_source.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include <fmt/ranges.h>
 
 #include "base/contains.h"
 #include "base/display_text.h"
 #include "base/strings.h"
+#include "model/column_fit.h"
+#include "model/number_types.h"
+#include "text/json_value.h"
 
 namespace strom::load {
 
@@ -23,6 +27,37 @@ void warn_once(LoadNotices& notices, std::string warning) {
 }
 
 }  // namespace
+
+void LoadNotices::note_zeros(std::string_view text, const model::DataType& type, const std::string& column) {
+  if (model::is_number(type.root) && text::has_leading_zero(text) && !leading_zeros.contains(column))
+    leading_zeros[column] = excerpt(text);
+  if (!type.is_nested() || !text.contains('0') || !text.contains('"') || leading_zeros.contains(column))
+    return;
+  const Result<text::Json> json = text::parse_json(text, type);
+  if (!json.ok()) return;
+  std::ignore = text::value_from(*json, type, [&](std::string_view leaf, const model::DataType& of, bool) {
+    note_zeros(leaf, of, column);
+    return Result<format::Value>(format::Value(std::string(leaf)));
+  });
+}
+
+void LoadNotices::warn_of_changed_values(bool offers_evolve) {
+  if (rounded_time)
+    warnings.emplace_back("some times are more precise than their column, which drops the extra digits");
+  for (const auto& [column, text] : leading_zeros) {
+    warnings.push_back(fmt::format(
+        "column {} holds numbers, so '{}' loses its leading zeros; a code needs a STRING column{}",
+        excerpt(column), text, offers_evolve ? ", which --evolve makes it" : ""));
+  }
+}
+
+std::vector<std::string> writable_columns(const model::Schema& schema) {
+  std::vector<std::string> names;
+  for (const model::Column& column : schema.columns()) {
+    if (!contains(schema.auto_increment_columns(), column.name)) names.push_back(column.name);
+  }
+  return names;
+}
 
 std::string quantity_of(uint64_t count, std::string_view noun) {
   return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
@@ -71,7 +106,8 @@ void ColumnMatcher::note_unsupplied(LoadNotices& notices) const {
   if (use_ != Use::kAppend || notices.supplied.empty()) return;
   std::vector<std::string_view> missing;
   for (const size_t position : expected_) {
-    if (!notices.supplied[position]) missing.push_back(schema_.columns()[position].name);
+    const std::string& name = schema_.columns()[position].name;
+    if (!notices.supplied[position] && !model::is_replaced_name(name)) missing.push_back(name);
   }
   if (missing.empty()) return;
   notices.warnings.push_back(
@@ -127,6 +163,7 @@ Result<std::vector<std::optional<size_t>>> ColumnMatcher::match(const std::vecto
             "the column name '{}' is not UTF-8; give the encoding, such as --encoding windows-1252",
             excerpt(name));
       }
+      notices.misfit = name;
       std::vector<std::string_view> valid;
       for (const model::Column& column : schema_.columns()) valid.push_back(column.name);
       return make_error(ErrorCode::kCorruptRecord,

@@ -19,8 +19,6 @@ namespace strom::load {
 
 // A pass that writes nothing updates its progress line after this many records.
 inline constexpr uint64_t kRecordsPerProgress = 1024;
-inline constexpr std::string_view kRoundedTimeWarning =
-    "some times are more precise than their column, which drops the extra digits";
 
 struct ReadOptions {
   text::CellRules cells;
@@ -51,6 +49,18 @@ struct LoadNotices {
   uint64_t empty_rows_skipped = 0;
   uint64_t headers_skipped = 0;
   bool rounded_time = false;
+  // By column, the first text whose leading zeros were lost.
+  std::map<std::string, std::string> leading_zeros;
+  // By inferred column of numbers, the narrowest DECIMAL that holds its texts.
+  std::map<std::string, model::DataType> exact_types;
+  // A source sets this to the column's name if a new or retyped column may resolve its error. A caller that
+  // goes on after the error resets it.
+  std::optional<std::string> misfit;
+
+  // Call it for a text that was read as `type`, which is that of the column or of a part of it.
+  void note_zeros(std::string_view text, const model::DataType& type, const std::string& column);
+  // Adds the warnings of rounded times and lost zeros. Call it after the last record.
+  void warn_of_changed_values(bool offers_evolve = false);
 };
 
 // Which of a table's columns a file supplies, and under which names.
@@ -95,6 +105,8 @@ class ColumnMatcher {
   std::unordered_map<std::string, std::optional<size_t>> by_folded_name_;  // nullopt: ambiguous
 };
 
+// Returns the names of all columns but those whose values the servers assign.
+std::vector<std::string> writable_columns(const model::Schema& schema);
 // Returns "1 row" or "2 rows".
 std::string quantity_of(uint64_t count, std::string_view noun);
 // The form in which column names are compared if they differ.

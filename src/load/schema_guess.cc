@@ -150,6 +150,7 @@ model::DataType SchemaGuess::text_type(size_t position, LoadNotices& notices) co
   column.scalars.explain_string(column.name, notices.warnings);
   if (std::string padded = column.scalars.padded_fraction(); !padded.empty())
     notices.padded_fractions[column.name] = std::move(padded);
+  if (const auto exact = column.scalars.exact_type()) notices.exact_types[column.name] = *exact;
   if (column.has_nan && holds_text(column.type())) {
     notices.warnings.push_back(
         fmt::format("column {} is a STRING and keeps NaN as text; use --null NaN if that means null",

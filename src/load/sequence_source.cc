@@ -53,7 +53,9 @@ class SequenceSource final : public RowSource {
   }
 
   Result<format::RowValue> row() override {
-    format::RowValue row = STROM_TRY(open_->source->row());
+    Result<format::RowValue> read = open_->source->row();
+    pass_misfit();
+    format::RowValue row = STROM_TRY(std::move(read));
     for (DirectoryColumn& directory : open_->directories) {
       format::Value& field = row.fields[directory.position];
       const std::string& name = columns_.schema().columns()[directory.position].name;
@@ -102,7 +104,9 @@ class SequenceSource final : public RowSource {
     open_.emplace(columns_);
     if (input_.has_inferred_columns()) open_->columns.use_for_new_table();
     for (const DirectoryValue& value : member().values) STROM_TRY(add_directory(value));
-    open_->source = STROM_TRY(member().file.read(open_->columns, open_->notices));
+    auto source = member().file.read(open_->columns, open_->notices);
+    pass_misfit();
+    open_->source = STROM_TRY(std::move(source));
     return {};
   }
 
@@ -116,6 +120,7 @@ class SequenceSource final : public RowSource {
     if (value.text && !contains(rules.nulls, *value.text)) {
       directory.cell = {.text = *value.text, .quoted = true};
       directory.value = text::parse_cell(*value.text, type, rules, notices_.rounded_time);
+      notices_.note_zeros(*value.text, type, columns_.schema().columns()[*position].name);
       // DuckDB 1 writes null this way.
       if (*value.text == "NULL" && holds_text(type))
         warn("keeping NULL in the directory name as text; use --null NULL if it means null");
@@ -130,6 +135,7 @@ class SequenceSource final : public RowSource {
     if (columns_.ignores_unknown() || contains(ignored_, value)) return {};
     const auto has_value = [&](const InputSet::Member& one) { return contains(one.values, value); };
     if (!std::ranges::all_of(input_.members(), has_value)) {
+      notices_.misfit = value.key;
       return make_error(
           ErrorCode::kCorruptRecord,
           "the table has no column '{}' for the directory name; add it, or use --columns to read "
@@ -142,7 +148,12 @@ class SequenceSource final : public RowSource {
     return {};
   }
 
+  void pass_misfit() {
+    if (open_->notices.misfit) notices_.misfit = std::exchange(open_->notices.misfit, std::nullopt);
+  }
+
   void pass_notices() {
+    pass_misfit();
     LoadNotices& own = open_->notices;
     for (size_t& passed = open_->warnings_passed; passed < own.warnings.size(); ++passed)
       warn(own.warnings[passed]);
@@ -150,6 +161,7 @@ class SequenceSource final : public RowSource {
     notices_.empty_rows_skipped += std::exchange(own.empty_rows_skipped, 0);
     notices_.headers_skipped += std::exchange(own.headers_skipped, 0);
     notices_.rounded_time = notices_.rounded_time || own.rounded_time;
+    notices_.leading_zeros.merge(own.leading_zeros);
   }
 
   const InputSet& input_;

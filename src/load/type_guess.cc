@@ -6,6 +6,7 @@
 
 #include "base/display_text.h"
 #include "base/parse_integer.h"
+#include "model/number_types.h"
 
 namespace strom::load {
 
@@ -233,6 +234,13 @@ DataType TypeGuess::type_without_null_text() const {
 
 DataType TypeGuess::type() const {
   return null_text_.empty() ? type_without_null_text() : DataType::string();
+}
+
+std::optional<DataType> TypeGuess::exact_type() const {
+  const size_t digits = whole_digits_ + fraction_digits_;
+  if (!model::is_number(type().root) || !finite_ || digits > format::kMaxDecimalPrecision)
+    return std::nullopt;
+  return DataType::decimal(static_cast<int32_t>(digits), static_cast<int32_t>(fraction_digits_));
 }
 
 std::string TypeGuess::ambiguous_point() const {

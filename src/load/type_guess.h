@@ -17,6 +17,8 @@ class TypeGuess {
   bool empty() const { return kinds_ == 0 && null_text_.empty(); }
 
   model::DataType type() const;
+  // Returns the narrowest DECIMAL that holds the texts, if they are numbers and there is one.
+  std::optional<model::DataType> exact_type() const;
   // Whether a number could not be read without an option that says what its comma or point means.
   bool has_unread_number() const { return !unread_number_.empty(); }
   // Whether a number had a comma that cannot separate thousands.

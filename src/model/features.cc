@@ -8,6 +8,7 @@
 #include "model/lake_layout.h"
 #include "model/mirror.h"
 #include "model/pipeline_rules.h"
+#include "model/refill.h"
 #include "model/table_index.h"
 
 namespace strom::model {
@@ -24,7 +25,7 @@ const Features& supported_features() {
       std::string(feature::kRegistryMetadata),  std::string(feature::kKafkaTimestamps),
       std::string(feature::kMirrors),           std::string(feature::kIngestColumnLists),
       std::string(feature::kHideExpired),       std::string(feature::kOrderedIndexes),
-      std::string(feature::kLogicalTypes),
+      std::string(feature::kLogicalTypes),      std::string(feature::kRefills),
   };
   return features;
 }

@@ -85,6 +85,7 @@ Status parse_own_lake_members(const JsonObject& own, LakeTableNode& node) {
   node.prepared_count = STROM_TRY(own.optional_int64("prepared_count")).value_or(0);
   node.lake_only_since = STROM_TRY(own.optional_int64("lake_only_since")).value_or(0);
   node.harmless_losses = STROM_TRY(own.optional_int64("harmless_losses")).value_or(0);
+  node.refilled = STROM_TRY(own.optional_int64("refilled")).value_or(0);
   if (own.find("all_losses") != nullptr) node.may_lack_losses = false;
   node.holds_writes = own.find("holds_writes") != nullptr;
   node.is_foreign = own.find("foreign") != nullptr;
@@ -114,6 +115,7 @@ Status parse_own_lake_members(const JsonObject& own, LakeTableNode& node) {
     file.removed_rows = STROM_TRY(entry.optional_int64("removed_rows")).value_or(0);
     file.completes_removal = entry.find("registered") != nullptr;
     file.drops_partitions = entry.find("drops") != nullptr;
+    file.refill = STROM_TRY(entry.optional_int64("refill")).value_or(0);
     node.prepared.push_back(std::move(file));
   }
   return {};
@@ -126,6 +128,7 @@ Json own_lake_members(const LakeTableNode& node) {
   if (node.lake_only_since != 0) own["lake_only_since"] = node.lake_only_since;
   if (node.harmless_losses != 0) own["harmless_losses"] = node.harmless_losses;
   if (node.latest() != nullptr && !node.may_lack_losses) own["all_losses"] = true;
+  if (node.refilled != 0) own["refilled"] = node.refilled;
   if (node.holds_writes) own["holds_writes"] = true;
   if (node.is_foreign) own["foreign"] = true;
   if (node.is_shared) own["shared"] = true;
@@ -144,6 +147,7 @@ Json own_lake_members(const LakeTableNode& node) {
     Json entry{{"name", file.name}};
     if (file.losses != 0) entry["losses"] = file.losses;
     if (file.is_repair) entry["repair"] = true;
+    if (file.refill != 0) entry["refill"] = file.refill;
     if (file.removed_rows != 0) {
       entry["removal"] = file.removal_id;
       entry["removed_rows"] = file.removed_rows;
@@ -262,7 +266,7 @@ Result<LakeTableNode> LakeTableNode::parse_json(std::string_view text) {
 }
 
 std::string remote_paths::lake_table_dir(const TablePath& path, TableId id) {
-  return fmt::format("lake/{}/{}-{}", path.database, path.table, id);
+  return fmt::format("lake/{}/{}-{}", path.database, public_name(path.table), id);
 }
 
 }  // namespace strom::model

@@ -31,6 +31,7 @@ struct PreparedOffsets {
   int64_t removed_rows = 0;
   bool completes_removal = false;  // The snapshot has been registered.
   bool drops_partitions = false;   // Their logs then lose the removed rows too.
+  int64_t refill = 0;              // The snapshot is the one commit of the refill with this count.
   friend bool operator==(const PreparedOffsets&, const PreparedOffsets&) = default;
 };
 
@@ -79,6 +80,7 @@ struct LakeTableNode {
   bool is_foreign = false;
   // The latest prepared offsets list these dropped partitions for an undo, and `lake_only_since` covers them.
   std::vector<PartitionId> kept_partitions = {};
+  int64_t refilled = 0;  // the count of the last refill whose commit is registered
 
   // Null if there is none.
   const LakeSnapshotEntry* latest() const { return snapshots.empty() ? nullptr : &snapshots.back(); }

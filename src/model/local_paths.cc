@@ -53,7 +53,7 @@ std::string renamed(std::string_view path, std::string_view from, std::string_vi
 }  // namespace
 
 std::string table_dir(const TablePath& path, TableId id) {
-  return fmt::format("{}/{}-{}", path.database, path.table, id);
+  return fmt::format("{}/{}-{}", path.database, public_name(path.table), id);
 }
 
 std::string partition_dir(const PhysicalTablePath& path, TableId table, PartitionId partition) {

@@ -22,7 +22,7 @@ bool is_name(std::string_view name) { return !invalid_name_reason(name); }
 
 // parts: database "tables" table …
 std::optional<TablePath> table_of(const std::vector<std::string_view>& parts) {
-  if (parts.size() < 3 || parts[1] != "tables" || !is_name(parts[0]) || !is_name(parts[2]))
+  if (parts.size() < 3 || parts[1] != "tables" || !is_name(parts[0]) || !is_name(public_name(parts[2])))
     return std::nullopt;
   return TablePath{std::string(parts[0]), std::string(parts[2])};
 }

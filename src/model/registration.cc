@@ -62,6 +62,8 @@ std::string TableRegistration::to_json() const {
   if (initial_bucket_count) json["initial_bucket_count"] = *initial_bucket_count;
   if (enforces_ttl) json["enforces_ttl"] = true;
   if (purged != kNoTimestamp) json["purged"] = purged.value;
+  if (refill.count > 0)
+    json["refill"] = parse_json_object(refill.to_json(), ErrorCode::kUnknownServerError).value();
   json["properties"] = json_of(properties);
   json["custom_properties"] = json_of(custom_properties);
   if (remote_data_dir) json["remote_data_dir"] = *remote_data_dir;
@@ -84,6 +86,8 @@ Result<TableRegistration> TableRegistration::parse_json(std::string_view json) {
   table.initial_bucket_count = STROM_TRY(object.optional_int32("initial_bucket_count"));
   table.enforces_ttl = STROM_TRY(object.boolean_or("enforces_ttl", false));
   if (object.find("purged") != nullptr) table.purged = Timestamp(STROM_TRY(object.int64("purged")));
+  if (const Json* refill = object.find("refill"))
+    table.refill = STROM_TRY(Refill::parse_json(dump_json(*refill)));
   table.properties = STROM_TRY(object.properties("properties"));
   table.custom_properties = STROM_TRY(object.properties("custom_properties"));
   table.remote_data_dir = STROM_TRY(object.optional_text("remote_data_dir"));

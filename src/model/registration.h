@@ -13,6 +13,7 @@
 #include "model/database_descriptor.h"
 #include "model/ids.h"
 #include "model/properties.h"
+#include "model/refill.h"
 #include "model/table_descriptor.h"
 
 namespace strom::model {
@@ -53,6 +54,7 @@ struct TableRegistration {
   bool enforces_ttl = false;
   // The time of the latest DELETE with PURGE of a primary-key table. Each one raises it.
   Timestamp purged = kNoTimestamp;
+  Refill refill = {};
 
   // The descriptor must have a bucket count (kInvalidTable): system defaults are applied before.
   static Result<TableRegistration> make(TableId id, const TableDescriptor& descriptor,

@@ -1,5 +1,7 @@
 #include "model/replacement.h"
 
+#include <array>
+
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
@@ -8,9 +10,25 @@
 
 namespace strom::model {
 
-std::string_view to_string(Replacement::Kind kind) {
-  return kind == Replacement::Kind::kAlter ? "alter" : "drop-partition";
+namespace {
+
+constexpr auto kReplacementKinds =
+    std::to_array<std::string_view>({"drop-partition", "alter", "overwrite", "truncate"});
+
+Status parse_refill_members(const JsonObject& object, Replacement& record) {
+  record.count = STROM_TRY(object.int64("count"));
+  record.scope = STROM_TRY(parse_scope_json(dump_json(*STROM_TRY(object.get("scope")))));
+  record.lake = STROM_TRY(parse_lake_step(STROM_TRY(object.text("lake"))));
+  record.losses = STROM_TRY(object.int64("losses"));
+  record.filled = Timestamp(STROM_TRY(object.int64("filled_time")));
+  if (const auto since = STROM_TRY(object.optional_int64("held_since")))
+    record.held_since = Timestamp(*since);
+  return {};
 }
+
+}  // namespace
+
+std::string_view to_string(Replacement::Kind kind) { return kReplacementKinds.at(static_cast<size_t>(kind)); }
 
 Properties Replacement::restored(Properties current) const {
   for (const auto& [key, value] : old_options) current.set(key, value);
@@ -41,6 +59,15 @@ std::string Replacement::to_json() const {
             {"coordinator_epoch", coordinator_epoch.value},
             {"servers", std::move(servers)}};
   if (undoes) json["undoes"] = undoes->value;
+  if (!obstacle.empty()) json["obstacle"] = obstacle;
+  if (is_undone) json["undone"] = true;
+  if (!is_refill()) return dump_json(json);
+  json["count"] = count;
+  json["scope"] = parse_json_object(scope_json(scope), ErrorCode::kUnknownServerError).value();
+  json["lake"] = to_string(lake);
+  json["losses"] = losses;
+  json["filled_time"] = filled.value;
+  if (held_since) json["held_since"] = held_since->value;
   return dump_json(json);
 }
 
@@ -51,8 +78,12 @@ Result<Replacement> Replacement::parse_json(std::string_view json) {
   Replacement record;
   record.id = ReplacementId(STROM_TRY(object.int64("id")));
   const std::string kind = STROM_TRY(object.text("kind"));
-  record.kind = kind == to_string(Kind::kAlter) ? Kind::kAlter : Kind::kDropPartition;
-  if (kind != to_string(record.kind)) return make_error(kBadRecord, "replacement: unknown kind '{}'", kind);
+  const auto* known = std::ranges::find(kReplacementKinds, kind);
+  if (known == kReplacementKinds.end()) return make_error(kBadRecord, "replacement: unknown kind '{}'", kind);
+  record.kind = static_cast<Kind>(known - kReplacementKinds.begin());
+  if (record.is_refill()) STROM_TRY(parse_refill_members(object, record));
+  record.obstacle = STROM_TRY(object.optional_text("obstacle")).value_or("");
+  record.is_undone = STROM_TRY(object.boolean_or("undone", false));
   record.table = TableId(STROM_TRY(object.int64("table_id")));
   record.path.database = STROM_TRY(object.text("database"));
   record.path.table = STROM_TRY(object.text("table"));
@@ -80,6 +111,7 @@ Result<Replacement> Replacement::parse_json(std::string_view json) {
 
 namespace node_paths {
 std::string replacement(ReplacementId id) { return fmt::format("{}/{}", kReplacements, id); }
+std::string replacement_cut(ReplacementId id) { return replacement(id) + "/cut"; }
 std::string kept_partition(ReplacementId id, std::string_view name) {
   return fmt::format("{}/partitions/{}", replacement(id), name);
 }

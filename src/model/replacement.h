@@ -12,16 +12,15 @@
 #include "base/result.h"
 #include "model/ids.h"
 #include "model/properties.h"
+#include "model/refill.h"
 #include "model/server_life.h"
 #include "model/table_path.h"
 
 namespace strom::model {
 
-using ReplacementId = StrongId<struct ReplacementIdTag, int64_t>;
-
 struct Replacement {
   // An undo has the kind of the replacement that it reverses.
-  enum class Kind : uint8_t { kDropPartition, kAlter };
+  enum class Kind : uint8_t { kDropPartition, kAlter, kOverwrite, kTruncate };
 
   ReplacementId id = {};
   Kind kind = Kind::kDropPartition;
@@ -41,7 +40,18 @@ struct Replacement {
   std::string lake_conflict = {};
   CoordinatorEpoch coordinator_epoch = {};
   std::map<ServerId, Incarnation> incarnations = {};  // of the tablet servers
+  std::string obstacle = {};                          // Unless it is empty, it says why there is no undo.
+  bool is_undone = false;  // The record stays only until the undo has read its rows.
 
+  // The others are for an overwrite or a truncation.
+  int64_t count = 0;  // Refill::count
+  RefillScope scope = {};
+  Refill::LakeStep lake = Refill::LakeStep::kNone;
+  int64_t losses = 0;               // It changes whenever a bucket of the table accepts a loss.
+  Timestamp filled = kNoTimestamp;  // It is set once the buckets have the new rows.
+  std::optional<Timestamp> held_since = std::nullopt;  // The cut needs the records from this time on.
+
+  bool is_refill() const { return kind == Kind::kOverwrite || kind == Kind::kTruncate; }
   bool changes_options() const { return !old_options.empty() || !new_options.empty(); }
   // Returns the table's properties after an undo.
   Properties restored(Properties current) const;
@@ -56,6 +66,7 @@ std::string_view to_string(Replacement::Kind kind);
 namespace node_paths {
 // The kept partitions are children of this node, as those of a table are of its node.
 std::string replacement(ReplacementId id);
+std::string replacement_cut(ReplacementId id);
 std::string kept_partition(ReplacementId id, std::string_view name);
 }  // namespace node_paths
 

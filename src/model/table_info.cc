@@ -33,7 +33,15 @@ Result<TableInfo> make_table_info(TablePath path, const TableRegistration& regis
                    .bucket_count_epoch = registration.bucket_count_epoch,
                    .initial_bucket_count = registration.initial_bucket_count,
                    .enforces_ttl = registration.enforces_ttl,
-                   .purged = registration.purged};
+                   .purged = registration.purged,
+                   .refill = registration.refill};
+}
+
+bool TableInfo::adopt_refill(const TableInfo& later) {
+  if (later.table_id != table_id || later.refill.time <= refill.time) return false;
+  refill = later.refill;
+  options.topic.start_offsets = later.options.topic.start_offsets;
+  return true;
 }
 
 }  // namespace strom::model

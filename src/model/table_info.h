@@ -35,9 +35,14 @@ struct TableInfo {
   Timestamp modified = kNoTimestamp;
   int64_t bucket_count_epoch = 0;
   std::optional<int32_t> initial_bucket_count = std::nullopt;  // only if read from the metadata store
-  // TableRegistration describes these two.
+  // TableRegistration describes these three.
   bool enforces_ttl = false;
   Timestamp purged = kNoTimestamp;
+  Refill refill = {};
+
+  // Takes the refill and the start offsets of a later description, and returns whether the refill has
+  // changed.
+  bool adopt_refill(const TableInfo& later);
 
   bool has_primary_key() const { return schema.has_primary_key(); }
   bool has_bucket_key() const { return !bucket_keys.empty(); }

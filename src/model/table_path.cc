@@ -2,8 +2,12 @@
 
 #include <algorithm>
 
+#include "base/parse_integer.h"
+
 namespace strom::model {
 namespace {
+
+constexpr std::string_view kSuccessorPrefix = "__next_";
 
 bool is_name_character(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '-';
@@ -37,6 +41,23 @@ std::optional<std::string> invalid_new_name_reason(std::string_view name) {
   return reason;
 }
 
+TablePath successor_path(const TablePath& table, int64_t replacement) {
+  return {table.database, fmt::format("{}{}_{}", kSuccessorPrefix, replacement, table.table)};
+}
+
+std::optional<int64_t> successor_number(std::string_view table) {
+  if (!table.starts_with(kSuccessorPrefix)) return std::nullopt;
+  table.remove_prefix(kSuccessorPrefix.size());
+  const size_t end = table.find('_');
+  if (end == std::string_view::npos || table.front() < '1' || invalid_new_name_reason(table.substr(end + 1)))
+    return std::nullopt;
+  return parse_integer<int64_t>(table.substr(0, end));
+}
+
+std::string_view public_name(std::string_view table) {
+  return successor_number(table) ? table.substr(table.find('_', kSuccessorPrefix.size()) + 1) : table;
+}
+
 Status validate_database_name(std::string_view name) {
   if (name == kSystemDatabase) return {};
   return validate(ErrorCode::kInvalidDatabase, "Database", name);
@@ -52,13 +73,14 @@ Result<TablePath> TablePath::parse(std::string_view text) {
     return make_error(ErrorCode::kInvalidTable, "expected database.table, found '{}'", text);
   }
   TablePath path{std::string(text.substr(0, dot)), std::string(text.substr(dot + 1))};
-  STROM_TRY(path.validate());
+  STROM_TRY(validate_database_name(path.database));
+  STROM_TRY(validate_table_name(path.table));
   return path;
 }
 
 Status TablePath::validate() const {
   STROM_TRY(validate_database_name(database));
-  return validate_table_name(table);
+  return validate_table_name(public_name(table));
 }
 
 std::string PhysicalTablePath::to_string() const {

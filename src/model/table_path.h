@@ -23,7 +23,7 @@ struct TablePath {
 
   // "db.table". Names hold no dot, so the text is unambiguous; the names themselves are checked too.
   static Result<TablePath> parse(std::string_view text);
-  // kInvalidDatabase or kInvalidTable, with the rule that is broken.
+  // kInvalidDatabase or kInvalidTable, with the rule that is broken. Unlike parse(), it accepts a successor.
   Status validate() const;
   std::string to_string() const { return database + "." + table; }
 };
@@ -47,6 +47,17 @@ inline constexpr std::string_view kSystemDatabase = "__strom";
 std::optional<std::string> invalid_name_reason(std::string_view name);
 // The same, plus the prefix `__`, which is kept for the servers' own objects: the rule for what users create.
 std::optional<std::string> invalid_new_name_reason(std::string_view name);
+
+// A successor holds the new rows of a table until they replace the old ones. Only the servers create one, and
+// no listing has it. Its ACLs and directories are those of the table's name.
+TablePath successor_path(const TablePath& table, int64_t replacement);
+// Returns the replacement that a successor's name contains, and nothing for another name.
+std::optional<int64_t> successor_number(std::string_view table);
+// Returns the table's name for a successor's, and any other unchanged.
+std::string_view public_name(std::string_view table);
+inline TablePath public_path(const TablePath& path) {
+  return {path.database, std::string(public_name(path.table))};
+}
 
 Status validate_database_name(std::string_view name);  // kInvalidDatabase
 Status validate_table_name(std::string_view name);     // kInvalidTable

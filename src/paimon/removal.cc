@@ -140,7 +140,11 @@ Result<int64_t> remove_matching_rows(Transaction& transaction, const RowRemoval&
                   ? editor.drop_files()
                   : editor.rewrite_files(STROM_TRY(data_target(context, bucket))));
     if (editor.rewrite().removed.empty()) continue;
-    STROM_TRY(transaction.set_files(bucket, editor.rewrite().applied_to(files)));
+    if (scope == RowRemoval::Scope::kAll) {
+      transaction.clear(bucket);
+    } else {
+      STROM_TRY(transaction.set_files(bucket, editor.rewrite().applied_to(files)));
+    }
     removed += editor.removed_rows();
   }
   transaction.mark_as_removal();

@@ -166,7 +166,7 @@ Result<std::unique_ptr<columnar::BucketWriter>> Transaction::write_bucket(const 
   DataTarget target = STROM_TRY(data_target(context_, key));
   if (context_.base.options.buckets > 0 && bucket.bucket_count > 0) {
     target.total_buckets = bucket.bucket_count;
-    if (!changes_.removes_all) STROM_TRY(check_partition_bucket_count(*context_.base.files, target));
+    if (!starts_empty(key)) STROM_TRY(check_partition_bucket_count(*context_.base.files, target));
   }
   const DataFiles& existing = context_.base.files_of(key);
   if (!bucket.is_continued && !existing.empty()) {
@@ -179,7 +179,7 @@ Result<std::unique_ptr<columnar::BucketWriter>> Transaction::write_bucket(const 
     return std::unique_ptr<columnar::BucketWriter>(
         std::make_unique<LogBucketWriter>(*this, std::move(target)));
   auto writer = std::make_unique<KeyBucketWriter>(*this, target);
-  if (mode == columnar::WriteMode::kReplace && !changes_.removes_all && !existing.empty()) {
+  if (mode == columnar::WriteMode::kReplace && !starts_empty(key) && !existing.empty()) {
     STROM_TRY(writer->delete_files(existing));
     const std::scoped_lock lock(mutex_);
     changes_.overwrites = true;
@@ -197,9 +197,14 @@ Status Transaction::remove_all() {
   return {};
 }
 
+void Transaction::clear(const BucketKey& bucket) {
+  cleared_.insert(bucket.partition);
+  record(context_.base.files_of(bucket), {});
+}
+
 Status Transaction::resolve(const DataTarget& target, const DataFiles& added, bool replaces) {
   DataFiles files;
-  if (!replaces && !changes_.removes_all) files = STROM_TRY(reconcile_bucket(context_, target));
+  if (!replaces && !starts_empty(target.bucket)) files = STROM_TRY(reconcile_bucket(context_, target));
   files.insert(files.end(), added.begin(), added.end());
   return set_files(target.bucket, STROM_TRY(promote_level_zero(context_, target, std::move(files))));
 }
@@ -214,7 +219,7 @@ Status Transaction::set_files(const BucketKey& bucket, const DataFiles& files) {
     entry.vector = nullptr;
     file = std::make_shared<const DataFile>(std::move(entry));
   }
-  record(changes_.removes_all ? DataFiles() : files_except(before, files), added);
+  record(starts_empty(bucket) ? DataFiles() : files_except(before, files), added);
   IndexFiles index = STROM_TRY(write_bucket_index(context_, bucket, files));
   const std::scoped_lock lock(mutex_);
   if (changes_.vectors.emplace(bucket, std::move(index)).second) return {};
@@ -231,10 +236,12 @@ void Transaction::record(const DataFiles& deleted, const DataFiles& added, const
 
 Result<int64_t> Transaction::commit(const std::string& offsets_path) {
   const TableVersion& base = context_.base;
-  if (changes_.removes_all) {
-    for (const auto& [bucket, index] : base.index->buckets) changes_.vectors.try_emplace(bucket);
-  } else if (base.options.key_vectors) {
+  for (const auto& [bucket, index] : base.index->buckets) {
+    if (starts_empty(bucket)) changes_.vectors.try_emplace(bucket);
+  }
+  if (!changes_.removes_all && base.options.key_vectors) {
     for (const auto& [bucket, files] : *base.files) {
+      if (starts_empty(bucket)) changes_.vectors.try_emplace(bucket);
       if (needs_resolution(base, bucket) && !changes_.vectors.contains(bucket))
         STROM_TRY(resolve(STROM_TRY(data_target(context_, bucket)), {}, false));
     }

@@ -1,6 +1,8 @@
 // Transaction: the files of one snapshot in the making. See columnar::Transaction for the threading rules.
 #pragma once
 
+#include <set>
+
 #include "columnar/lake_table.h"
 #include "paimon/data_writer.h"
 
@@ -29,6 +31,9 @@ class Transaction final : public columnar::Transaction {
   void record(const DataFiles& deleted, const DataFiles& added, const DataFiles& changelog = {});
   // Records that the bucket consists of these files, and stores their vectors. At most once per bucket.
   Status set_files(const BucketKey& bucket, const DataFiles& files);
+  // Removes the bucket's files. Call it for all buckets of a partition, which can then be written like a new
+  // one.
+  void clear(const BucketKey& bucket);
   // For TableOptions::key_vectors: resolves the bucket with the new files of level 0, and records the result.
   Status resolve(const DataTarget& target, const DataFiles& added, bool replaces);
   // Call it after the last change. Streaming readers skip an overwrite, and no changelog repeats its rows.
@@ -40,7 +45,12 @@ class Transaction final : public columnar::Transaction {
   bool empty() const { return changes_.data.empty(); }
 
  private:
+  bool starts_empty(const BucketKey& bucket) const {
+    return changes_.removes_all || cleared_.contains(bucket.partition);
+  }
+
   WriteContext context_;
+  std::set<decltype(BucketKey::partition)> cleared_;
   std::mutex mutex_;
   Changes changes_;
 };

@@ -51,12 +51,14 @@ struct Retention {
   model::Offset source_start{INT64_MAX};
   bool keeps_tombstones = false;  // because that source may still have them
   MirroredAges mirrored = {};
+  model::Timestamp held_since{INT64_MAX};  // An undo needs the records from this time on.
 
   // Whether rows up to this timestamp have exceeded the TTL.
   bool is_expired(model::Timestamp max_timestamp) const;
   // Whether a segment may leave the table, by its age and by what the lake and a mirror's source have.
   bool may_drop(model::Offset end, model::Timestamp max_timestamp) const {
-    return end <= std::min(lake_end, source_start) && (end <= released || is_expired(max_timestamp));
+    return end <= std::min(lake_end, source_start) && max_timestamp < held_since &&
+           (end <= released || is_expired(max_timestamp));
   }
   // A topic's segment also stays until its records' own timestamps have expired, as in Kafka.
   model::Timestamp aged_from(const log::SegmentInfo& segment) const;

@@ -18,8 +18,15 @@ using model::Offset;
 
 namespace {
 
-Status check_writer(const model::TableInfo& table, uint64_t mirror,
+Status check_writer(const model::TableInfo& table, const model::PhysicalTablePath& path, uint64_t mirror,
                     const std::optional<model::SourceCondition>& source, bool erases) {
+  if (source && source->mirror == model::kRefillWriter) return {};
+  if (table.refill.fences(table.has_primary_key()) &&
+      table.refill.scope.covers(table.partition_keys, path.partition.value_or(""))) {
+    return make_error(ErrorCode::kNotLeaderOrFollower,
+                      "the servers are replacing the rows of {}, and take writes again afterwards; retry",
+                      path);
+  }
   if (const uint64_t writer = source ? source->mirror : 0; writer != mirror)
     return model::check_mirror_writer(table.path, table.properties, writer);
   return table.options.ingest_read_only && !source && !erases ? Status(model::read_only_refusal(table.path))
@@ -160,7 +167,7 @@ Status Replica::check_leads() const {
 }
 
 Status Replica::admit_write(Acks acks, const std::optional<model::SourceCondition>& source, bool erases) {
-  STROM_TRY(check_writer(*table_, mirror_.number(), source, erases));
+  STROM_TRY(check_writer(*table_, path_, mirror_.number(), source, erases));
   STROM_TRY(durability_->admit(acks));
   STROM_TRY(lake_.check_writable());
   return source ? writer_marks_.admit_source(*source, bucket(), state_) : Status();

@@ -72,6 +72,7 @@ struct FetchSpec {
   // The reader wants only the size of the result, so FetchAnswer::measured may take the place of its records.
   bool counts_only = false;
   std::optional<model::LeaderEpoch> leader_epoch = std::nullopt;  // that a Kafka consumer takes for current
+  bool reads_kept = false;                                        // See rpc::FetchLogRequest.
 };
 // How a Kafka consumer is told of an aborted transaction.
 struct AbortedStart {

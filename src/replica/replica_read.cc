@@ -28,6 +28,11 @@ Status check_projection(const model::TableBucket& bucket, model::LogFormat forma
   return make_error(ErrorCode::kInvalidColumnProjection, "bucket {}: the projection has no columns", bucket);
 }
 
+bool hides_truncated(const model::TableInfo& table, const FetchSpec& spec) {
+  return !table.is_topic() &&
+         !(spec.reads_kept && table.refill.retained_since() < model::Timestamp(INT64_MAX));
+}
+
 }  // namespace
 
 Error Replica::not_caught_up() const {
@@ -71,7 +76,7 @@ Task<Result<FetchAnswer>> Replica::fetch(FetchSpec spec) {
   Offset start = log_->start_offset();
   if (spec.from < start) start = STROM_CO_TRY(co_await tiers_.start());
   // A segment with truncated rows stays for as long as its later rows do.
-  if (!table_->is_topic()) start = std::max(start, deleted_before_);
+  if (hides_truncated(*table_, spec)) start = std::max(start, deleted_before_);
   // A consumer that has left the source early waits for the mirror. An error would reset its position.
   const bool awaits_mirror = mirror_.number() != 0 && table_->is_topic();
   if (spec.from < start || (spec.from > log_->end_offset() && !awaits_mirror)) {

@@ -10,8 +10,8 @@ namespace strom::replica {
 using async::Task;
 using model::Offset;
 
+// INV-7: a KV store is rebuilt from a snapshot and the changelog after it.
 remote::Retention Replica::retention(model::Timestamp now) const {
-  // INV-7: a KV store is rebuilt from a snapshot and the changelog after it.
   const Offset keep_from = table_->has_primary_key() ? changelog_needed_from() : high_watermark_;
   const model::TableOptions& options = table_->options;
   remote::Retention retention{.ttl = options.topic.deletes ? options.log_ttl : Millis(0),
@@ -21,7 +21,8 @@ remote::Retention Replica::retention(model::Timestamp now) const {
                               .keep_from = keep_from,
                               .tiered = tiers_.uploads(),
                               .released = deleted_before_,
-                              .base_end = tiers_.base_end()};
+                              .base_end = tiers_.base_end(),
+                              .held_since = table_->refill.retained_since()};
   Offset excess(0);
   const auto* copy = tiers_.last_remote() != nullptr ? &tiers_.last_remote()->manifest : nullptr;
   if (options.topic.deletes && options.topic.retention_bytes >= 0)

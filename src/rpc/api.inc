@@ -180,6 +180,7 @@ STROM_API(kUndoReplacement, 20145, "STROM_UNDO_REPLACEMENT", 0, 0, kCoordinator,
           UndoReplacement)
 STROM_API(kPurgeReplacements, 20146, "STROM_PURGE_REPLACEMENTS", 0, 0, kCoordinator, kAdmin, kDrop, kTable,
           PurgeReplacements)
+STROM_API(kRefill, 20147, "STROM_REFILL", 0, 0, kCoordinator, kAdmin, kWrite, kTable, Refill)
 STROM_API(kCreateView, 20150, "STROM_CREATE_VIEW", 0, 0, kCoordinator, kAdmin, kCreate, kDatabase, CreateView)
 STROM_API(kDropView, 20151, "STROM_DROP_VIEW", 0, 0, kCoordinator, kAdmin, kDrop, kTable, DropView)
 STROM_API(kGetView, 20152, "STROM_GET_VIEW", 0, 0, kBoth, kAdmin, kDescribe, kTable, GetView)

@@ -34,6 +34,7 @@ class Cut {
     kPartitionCount = 'n',
     kRemovalTime = 'r',  // of the last erasure in its lake
     kPurgeTime = 'u',
+    kRefillTime = 'o',
     kLakeSnapshot = 'l',  // which `$lake` reads
     kAwaited = 'f',  // It has reached after(). Its subject is the table's name and a checksum of that text.
     kPartitionId = 'p',  // Its subject is the table's name, a slash and the partition's name.

@@ -5,6 +5,7 @@
 #include "columnar/arrow_status.h"
 #include "scan/cut.h"
 #include "scan/history/key_versions.h"
+#include "scan/refill_view.h"
 #include "scan/row_estimate.h"
 
 namespace strom::scan {
@@ -113,7 +114,11 @@ struct Rewind {
 
 Result<BatchStream> rewind_state(const ScanParts& parts, const tier::TableReader& reader,
                                  const SourceBucket& bucket, bool is_shared) {
-  const auto open = [reader, bucket] { return reader.read_state(bucket); };
+  const auto open = [&parts, reader, bucket]() -> Result<BucketState> {
+    BucketState state = STROM_TRY(reader.read_state(bucket));
+    STROM_TRY(check_stores_not_refilled(parts, {bucket}));
+    return state;
+  };
   return Rewind{parts, reader, bucket, open, true, is_shared}.run({});
 }
 

@@ -15,6 +15,7 @@
 #include "scan/cut_reads.h"
 #include "scan/index_scan.h"
 #include "scan/pruning.h"
+#include "scan/refill_view.h"
 #include "tier/historical_rows.h"
 
 namespace strom::scan {
@@ -328,6 +329,7 @@ Part ScanParts::state(const tier::SourceBucket& bucket, Offset* end) const {
       return projected(without_loss(bucket, STROM_TRY(read_state_at_cut(*this, bucket))),
                        bucket.id.bucket.value);
     tier::BucketState state = STROM_TRY(reader_.read_state(bucket));
+    STROM_TRY(check_stores_not_refilled(*this, {bucket}));
     if (end != nullptr) *end = state.offset;
     return projected(std::move(state.rows), bucket.id.bucket.value);
   };
@@ -335,6 +337,7 @@ Part ScanParts::state(const tier::SourceBucket& bucket, Offset* end) const {
 
 Result<BatchStream> ScanParts::found_rows(FoundRows found, const std::vector<tier::SourceBucket>& buckets,
                                           bool is_only_read) const {
+  if (!is_only_read) STROM_TRY(check_stores_not_refilled(*this, buckets));
   if (request_.cut != nullptr && !is_only_read)
     return projected(STROM_TRY(rewind_found_rows(*this, buckets, std::move(found))), -1);
   std::vector<Batch> batches;

@@ -10,6 +10,7 @@
 #include "scan/lake_snapshot.h"
 #include "scan/missing_columns.h"
 #include "scan/pruning.h"
+#include "scan/refill_view.h"
 #include "scan/scan_prefetch.h"
 #include "scan/table_listing.h"
 #include "tier/bucket_plan.h"
@@ -55,6 +56,19 @@ class Planner {
   bool may_use_index() const { return may_look_up() && !lookup_keys(); }
 
   Result<std::shared_ptr<ScanPlan>> plan() {
+    STROM_TRY(await_readable_refill(parts_));
+    if (!skips_refilled_buckets(request_)) return plan_table();
+    selection_.skip_refilled();
+    if (!table_.refill.scope.partitions.entries.empty()) {
+      STROM_TRY(plan_table());
+    } else {
+      STROM_TRY(fix_refill_time(parts_));
+    }
+    std::ranges::move(STROM_TRY(successor_steps(parts_)), std::back_inserter(plan_->steps));
+    return plan_;
+  }
+
+  Result<std::shared_ptr<ScanPlan>> plan_table() {
     // Without a cut, the snapshot may be ahead of the listed end offsets, which only adds rows that were
     // written after the scan began.
     adopt(STROM_TRY(list_table(parts_, selection_)));
@@ -98,6 +112,8 @@ class Planner {
 
   void adopt(TableListing listing) {
     snapshot_ = std::move(listing.snapshot);
+    skips_replaced_ = snapshot_ && has_replaced_rows(table_, *snapshot_);
+    if (skips_replaced_ && table_.refill.scope.partitions.entries.empty()) snapshot_.reset();
     for (auto& [name, listed] : listing.partitions) {
       PartitionContent& partition = name == model::kHistoricalPartition ? historical_ : partitions_[name];
       partition = {.buckets = std::move(listed.buckets), .splits = {}, .bucket_count = listed.bucket_count};
@@ -253,7 +269,9 @@ class Planner {
       tiered_rows_.emplace(parts_, *plan_, *snapshot_);
     for (Split& split : *splits) {
       const std::string name = STROM_TRY(tier::partition_name(table_, split.partition));
-      if (!selection_.wants_partition(name)) continue;
+      if (!selection_.wants_partition(name) ||
+          (skips_replaced_ && table_.refill.scope.covers(table_.partition_keys, name)))
+        continue;
       if (split.bucket_count > 0) partitions_[name].lake_bucket_count = split.bucket_count;
       if (split.bucket >= 0 && !selection_.wants_bucket(split.bucket, split.bucket_count)) continue;
       partitions_[name].splits[split.bucket].push_back(std::move(split));
@@ -520,6 +538,7 @@ class Planner {
   Selection selection_{request_};
   std::shared_ptr<ScanPlan> plan_ = std::make_shared<ScanPlan>();
   std::optional<model::LakeRecord> snapshot_;
+  bool skips_replaced_ = false;  // The lake still has the old rows of the refill's scope.
   std::map<std::string, PartitionContent> partitions_;  // by name; "" for an unpartitioned table
   std::optional<TieredRowSource> tiered_rows_;          // of a log table whose lake lacks the system columns
   PartitionContent historical_;

@@ -6,6 +6,7 @@
 #include "scan/cut_reads.h"
 #include "scan/history/timeline.h"
 #include "scan/lake_snapshot.h"
+#include "scan/refill_view.h"
 #include "scan/source_commit.h"
 
 namespace strom::scan {
@@ -29,6 +30,15 @@ bool has_bucket(const TableListing& listing, const std::function<bool(const Sour
   });
 }
 
+Status check_listing_not_refilled(const ScanParts& parts, const TableListing& listing) {
+  if (listing.snapshot && listing.snapshot->node.refilled > parts.request().table.refill.count)
+    return refilled_since(parts);
+  std::vector<SourceBucket> buckets;
+  for (const auto& [name, partition] : listing.partitions)
+    std::ranges::copy(partition.buckets, std::back_inserter(buckets));
+  return check_not_refilled(parts, buckets);
+}
+
 // Fixes the facts that a listing shows, and makes its buckets end at the cut.
 class CutFixer {
  public:
@@ -43,6 +53,7 @@ class CutFixer {
   Status run() {
     cut_.warn(parts_.source(), table_.path);
     STROM_TRY(check_erasures());
+    STROM_TRY(fix_refill_time(parts_));
     if (table_.is_partitioned()) STROM_TRY(fix_partitions());
     STROM_TRY(fix_source_commit(parts_, listing_));
     for (auto& [name, partition] : listing_.partitions) {
@@ -172,6 +183,7 @@ Result<TableListing> list_table(const ScanParts& parts, Selection& selection) {
   if (request.cut == nullptr) {
     TableListing listing = STROM_TRY(list_buckets(parts, selection));
     listing.snapshot = STROM_TRY(usable_snapshot(parts));
+    STROM_TRY(check_listing_not_refilled(parts, listing));
     return listing;
   }
   Cut::TableUse& use = request.cut->use_of(request.table.path);
@@ -196,6 +208,7 @@ Result<TableListing> list_table(const ScanParts& parts, Selection& selection) {
     if (has_bucket(listing, is_short)) listing = STROM_TRY(list_buckets(parts, selection));
   }
   if (reads_lake) listing.snapshot = *use.snapshot;
+  STROM_TRY(check_listing_not_refilled(parts, listing));
   STROM_TRY(CutFixer(parts, selection, listing).run());
   return listing;
 }

@@ -78,6 +78,7 @@ Result<std::optional<TopBound>> find_top_bound(const ScanParts& parts, const Top
   const std::optional<TopBound> none;
   const model::Schema& schema = parts.request().table.schema;
   const model::Column& column = schema.columns().at(top.column);
+  if (parts.request().table.refill.is_active()) return none;
   if (may_use_index(parts)) {
     if (auto indexed = STROM_TRY(find_indexed_top_bound(parts, top))) return indexed;
   }

@@ -7,7 +7,7 @@
 #include "scan/history/history_plan.h"
 #include "scan/lake_snapshot.h"
 #include "scan/missing_columns.h"
-#include "scan/scan_plan.h"
+#include "scan/refill_view.h"
 
 namespace strom::scan {
 
@@ -31,6 +31,8 @@ Status check_not_replaced(const ScanParts& parts, const Error& error) {
   if (request.cut == nullptr || error.code == ErrorCode::kNetwork || error.code == ErrorCode::kRequestTimeOut)
     return {};
   const auto now = parts.source().ask(&client::Admin::table, request.table.path);
+  if (now.ok() && now->table_id == request.table.table_id && now->refill.count > request.table.refill.count)
+    return refilled_since(parts);
   if (now.ok() ? now->table_id == request.table.table_id : now.code() != ErrorCode::kTableNotExist) return {};
   return request.cut->lose(request.table.path, "it was dropped since");
 }
@@ -53,10 +55,16 @@ Error with_lake_offer(const ScanParts& parts, Error error) {
 
 Result<std::unique_ptr<UnionScan>> UnionScan::open(const Source& source, ScanRequest request,
                                                    const std::atomic<bool>* cancelled) {
-  std::unique_ptr<UnionScan> scan(
-      new UnionScan(STROM_TRY(ScanParts::make(source, std::move(request), cancelled))));
-  STROM_TRY(scan->plan());
-  return scan;
+  for (int attempt = 1;; ++attempt) {
+    std::unique_ptr<UnionScan> scan(new UnionScan(STROM_TRY(ScanParts::make(source, request, cancelled))));
+    const Status planned = scan->plan();
+    if (planned.ok()) return scan;
+    // With a cut, the statement starts over.
+    if (request.cut != nullptr || attempt == kMaxPlans || planned.code() != ErrorCode::kLogOffsetOutOfRange)
+      return planned.error();
+    const auto now = source.ask(&client::Admin::table, request.table.path);
+    if (!now.ok() || !request.table.adopt_refill(*now)) return planned.error();
+  }
 }
 
 UnionScan::UnionScan(std::unique_ptr<ScanParts> parts) : parts_(std::move(parts)) {}

@@ -1,6 +1,6 @@
 strom_module(server PCH server
              DEPS base json async tls model format kafka fs objectstore backup_copy rpc catalog metastore log kv remote replica coordinator
-             UNITS "coordinator lake" "groups ingest" transactions "wal stall" "access metadata storage" DATA_UNITS "core tablet" kafka
+             UNITS "coordinator lake" "groups ingest" transactions "wal stall refill" "access metadata storage" DATA_UNITS "core tablet" kafka
              COLD_UNITS admin backup schemas
              COLD_FILES kafka/acl_ kafka/alter_ kafka/consumer_group_ kafka/create_ kafka/delete_ kafka/describe_
                         kafka/find_coordinator kafka/join_group kafka/leave_group kafka/list_groups kafka/name_claims

@@ -21,6 +21,7 @@
 #include "server/coordinator/dropped_tables.h"
 #include "server/coordinator/recorded_log.h"
 #include "server/coordinator/replacements.h"
+#include "server/refill/refills.h"
 #include "server/stall/coordinator_monitor.h"
 #include "server/storage/sealed_logs.h"
 #include "server/wal/keeper.h"
@@ -78,10 +79,8 @@ coordinator::Remote::Config remote_config(const Options& options, const ServerFa
 struct CoordinatorRole::Term {
   Term(const Services& home, Home& place, const Options& options, const model::CoordinatorAddress& address,
        const MetricScope& metrics, rpc::Channel* own)
-      : peers(home.runtime().network(), home.loop(), options.get(option::kInternalListenerName),
-              {.tablet_server = [this](model::ServerId server) { return endpoints_of(server); },
-               .coordinator = [] { return std::vector<model::Endpoint>(); }},
-              {.identity = *home.facts().identity, .security = home.facts().tls->peer_security()}),
+      : peers(connect(home, options)),
+        data_peers(connect(home, options)),
         control(
             [this, own, self = home.facts().server](model::ServerId server) {
               return own != nullptr && server == self ? own : &peers.tablet_server(server);
@@ -107,17 +106,27 @@ struct CoordinatorRole::Term {
         lake(home.runtime(), home.loop(),
              {*home.facts().remote, coordinator, control, home.facts().lake,
               own_address(options, address.endpoints)}),
-        backup(home, coordinator, channels(own), metrics),
-        dropped(home, {coordinator, salvage, lake, channels(own)}, metrics),
-        replacements(home, {coordinator, salvage, lake, channels(own)}),
+        backup(home, coordinator, channels(peers, own), metrics),
+        dropped(home, {coordinator, salvage, lake, channels(peers, own)}, metrics),
+        replacements(home, {coordinator, salvage, lake, channels(peers, own)}),
+        refills(home, coordinator, lake, replacements, channels(data_peers, own)),
         pipelines({home.runtime(), home.loop(), coordinator, home.facts().ingest,
                    own_address(options, address.endpoints), metrics, [this] { backup.checkpoint_soon(); },
                    &control}),
         wal(home, coordinator, backup) {}
 
-  ServerChannels channels(rpc::Channel* own) {
-    return [this, own](model::ServerId server) -> rpc::Channel& {
-      return own != nullptr ? *own : peers.tablet_server(server);
+  Peers connect(const Services& home, const Options& options) {
+    return {home.runtime().network(),
+            home.loop(),
+            options.get(option::kInternalListenerName),
+            {.tablet_server = [this](model::ServerId server) { return endpoints_of(server); },
+             .coordinator = [] { return std::vector<model::Endpoint>(); }},
+            {.identity = *home.facts().identity, .security = home.facts().tls->peer_security()}};
+  }
+
+  static ServerChannels channels(Peers& through, rpc::Channel* own) {
+    return [&through, own](model::ServerId server) -> rpc::Channel& {
+      return own != nullptr ? *own : through.tablet_server(server);
     };
   }
 
@@ -133,6 +142,7 @@ struct CoordinatorRole::Term {
     co_await pipelines.stop();
     co_await dropped.stop();
     co_await replacements.stop();
+    co_await refills.stop();
     co_await backup.stop();
     co_await wal.stop();
     co_await salvage.stop();
@@ -142,9 +152,11 @@ struct CoordinatorRole::Term {
     co_await crashes.stop();
     co_await stalls.stop();
     co_await peers.close();
+    co_await data_peers.close();
   }
 
   Peers peers;
+  Peers data_peers;  // No control request waits behind rows.
   RpcControlClient control;
   coordinator::Coordinator coordinator;
   coordinator::Remote remote;
@@ -156,6 +168,7 @@ struct CoordinatorRole::Term {
   server::backup::Backup backup;
   DroppedTables dropped;
   Replacements replacements;
+  Refills refills;
   coordinator::Pipelines pipelines;
   WalKeeper wal;
 };
@@ -267,6 +280,7 @@ Task<Status> CoordinatorRole::lead() {
   place_.wal = {term, &term->wal};
   place_.dropped = {term, &term->dropped};
   place_.replacements = {term, &term->replacements};
+  place_.refills = {term, &term->refills};
   term->backup.start_descriptors();
   if (own_ == nullptr && options_.get(option::kFastFailover)) term->crashes.start();
   if (own_ == nullptr) term->stalls.start();
@@ -284,6 +298,7 @@ Task<Status> CoordinatorRole::lead() {
     term->wal.start();
     term->dropped.start();
     term->replacements.start();
+    term->refills.start();
     settle(Status());
     co_await term->coordinator.until_resigned(scope_.stop_source());
   }
@@ -302,6 +317,7 @@ Task<Status> CoordinatorRole::lead() {
   place_.wal = nullptr;
   place_.dropped = nullptr;
   place_.replacements = nullptr;
+  place_.refills = nullptr;
   metrics_.take(term->coordinator);
   co_return began;
 }

@@ -386,6 +386,7 @@ void Server::make_shards() {
     }
     status_->serve(shard.dispatcher, *shard.services);
     if (roles_.coordinator) serve_coordinator_apis(shard.dispatcher, *shard.services);
+    if (roles_.coordinator) serve_refills(shard.dispatcher, *shard.services);
     serve_identity(shard.dispatcher, *shard.services, roles_.coordinator);
     if (roles_.coordinator) backup::serve_operator_apis(shard.dispatcher, *shard.services);
     if (roles_.coordinator) serve_pipeline_apis(shard.dispatcher, *shard.services);

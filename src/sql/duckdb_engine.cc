@@ -251,7 +251,7 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
       if (!statement.ok() || STROM_TRY(DuckdbSession::type_of(*statement)) != DUCKDB_V2_STATEMENT_TYPE_SELECT)
         return result;
       catalog_.forget_failure();
-      if (may_rebind) catalog_.forget_tables();
+      may_rebind ? catalog_.forget_tables() : catalog_.refresh_refills();
     }
   }
 

@@ -286,6 +286,13 @@ void SqlCatalog::forget_tables() {
   tables_.clear();
 }
 
+void SqlCatalog::refresh_refills() {
+  const std::lock_guard lock(mutex_);
+  for (auto& [path, table] : tables_) {
+    if (const auto now = source_.ask(&Admin::table, path); now.ok()) table.adopt_refill(*now);
+  }
+}
+
 Error SqlCatalog::explain(Error error) {
   const std::lock_guard lock(mutex_);
   if (cancelled_) return {kQueryInterrupted, "the query was cancelled"};

@@ -112,6 +112,8 @@ class SqlCatalog {
   // Call these before a statement is retried.
   void forget_failure();
   void forget_tables();
+  // Keeps the tables' columns, but learns how far their refills are.
+  void refresh_refills();
   // The better explanation of an error that DuckDB returned.
   Error explain(Error error);
 

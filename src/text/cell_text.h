@@ -36,6 +36,8 @@ Result<format::Value> parse_cell(std::string_view text, const model::DataType& t
 Result<std::string> normalize_number(std::string_view text, const CellRules& rules);
 // "1.50E+2" as "150"; nullopt if it is no number or has an extreme exponent.
 std::optional<std::string> plain_digits(std::string_view number);
+// Whether the text is a number such as 007 or -01.5, whose first zero is not stored.
+bool has_leading_zero(std::string_view text);
 Result<format::Value> parse_number_cell(std::string_view text, const model::DataType& type,
                                         const CellRules& rules);
 // DATE, TIME and the timestamps. time_cell.cc

@@ -90,6 +90,14 @@ std::optional<std::string> plain_digits(std::string_view number) {
          (fraction.empty() ? "" : "." + fraction);
 }
 
+bool has_leading_zero(std::string_view text) {
+  if (text.empty() || (text[0] >= '1' && text[0] <= '9')) return false;
+  text = trim_spaces(text);
+  if (text.starts_with('-') || text.starts_with('+')) text.remove_prefix(1);
+  return text.size() > 1 && text[0] == '0' && all_digits(text.substr(1, 1)) &&
+         text.find_first_not_of("0123456789.,eE+-") == std::string_view::npos;
+}
+
 Result<format::Value> parse_number_cell(std::string_view text, const model::DataType& type,
                                         const CellRules& rules) {
   if (!rules.decimal_comma) {

@@ -91,7 +91,18 @@ Result<Copied> copy_bucket(const BucketCopy& copy, const BucketPlan& plan,
   if (plan.source.is_historical()) return copy_historical_bucket(copy, plan);
   ChunkWriter chunks(copy.table, copy.transaction,
                      {{}, plan.source.id.bucket.value, plan.source.bucket_count, plan.is_continued},
-                     plan.mode == kBackfill ? kBackfill : kChanges, copy.chunk_bytes);
+                     plan.mode == kBackfill && plan.base.empty() ? kBackfill : kChanges, copy.chunk_bytes);
+  for (const columnar::Split& split : plan.base) {
+    chunks.set_partition(split.partition);
+    STROM_TRY(read_lake_rows(copy.table, split, [&](const Batch& rows) {
+      return copy.cancelled ? Error{ErrorCode::kFencedTieringEpoch, "the round was cancelled"}
+                            : chunks.add(rows);
+    }));
+  }
+  if (plan.mode == kChanges && plan.from >= plan.source.end) {
+    STROM_TRY(chunks.finish());
+    return Copied{plan.source.end};
+  }
   std::optional<StateExpectation> expectation;
   if (plan.mode == kReplace)
     expectation.emplace(STROM_TRY(delete_expected_rows(copy, plan, in_lake, chunks)));

@@ -16,8 +16,9 @@ struct BucketPlan {
   SourceBucket source;
   // The other modes read the KV state. kReplace stands for deleting the keys that it no longer has.
   columnar::WriteMode mode = columnar::WriteMode::kChanges;
-  model::Offset from;         // kChanges: up to source.end
-  bool is_continued = false;  // see columnar::LakeBucket
+  model::Offset from;                      // kChanges: up to source.end
+  bool is_continued = false;               // see columnar::LakeBucket
+  std::vector<columnar::Split> base = {};  // An undo writes these rows first.
 };
 
 // nullopt if the lake is up to date. `tiered` is the first offset that the lake lacks, if the bucket was ever

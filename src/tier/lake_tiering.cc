@@ -8,6 +8,7 @@
 #include "model/lake_path.h"
 #include "tier/bucket_copy.h"
 #include "tier/lake_rows.h"
+#include "tier/refill_plan.h"
 #include "tier/removal.h"
 #include "tier/repair/comparison.h"
 #include "tier/sighting.h"
@@ -223,24 +224,29 @@ Result<LakeTiering::Partitions> LakeTiering::partitions_to_replace(const model::
   return splits_by_partition(table_, STROM_TRY(lake_->plan(*current, {})));
 }
 
+BucketCopy LakeTiering::bucket_copy(Pace pace) {
+  const TieringLimits& limits = resources_.limits();
+  const size_t chunk_bytes =
+      std::min(limits.memory_bytes / limits.threads / kCopiesOfChunk, kLargestChunkBytes);
+  const auto should_end = [this, pace, timed_out = timer()] {
+    return (pace == Pace::kTimed ? timed_out() : cancelled_.load()) ||
+           (pace != Pace::kWhole && transaction_->is_full());
+  };
+  return {table_, reader_, *transaction_, resources_.runtime().clock(), chunk_bytes, should_end, cancelled_};
+}
+
 // At most one bucket per thread is queued at a time, so that tables take turns.
 Result<lake::Written> LakeTiering::copy(const model::LakeRecord& record, const std::vector<BucketPlan>& plans,
-                                        bool has_timer) {
+                                        Pace pace) {
   const size_t threads = resources_.limits().threads;
-  const size_t chunk_bytes =
-      std::min(resources_.limits().memory_bytes / threads / kCopiesOfChunk, kLargestChunkBytes);
-  const auto should_end = [this, has_timer, timed_out = timer()] {
-    return (has_timer ? timed_out() : cancelled_.load()) || transaction_->is_full();
-  };
-  const BucketCopy copy{table_,      reader_,    *transaction_, resources_.runtime().clock(),
-                        chunk_bytes, should_end, cancelled_};
+  const BucketCopy copy = bucket_copy(pace);
+  const size_t count = pace == Pace::kWhole ? plans.size() : std::min(plans.size(), kBucketsPerRound);
   const Partitions partitions = STROM_TRY(partitions_to_replace(record, plans));
   const std::vector<columnar::Split> none;
   std::vector<std::optional<Result<Copied>>> results(plans.size());
   std::atomic<bool> failed = false;
   const auto slots = std::make_shared<std::counting_semaphore<>>(static_cast<ptrdiff_t>(threads));
-  for (size_t i = 0;
-       i < std::min(plans.size(), kBucketsPerRound) && !failed && (i == 0 || !copy.out_of_time()); ++i) {
+  for (size_t i = 0; i < count && !failed && (i == 0 || !copy.out_of_time()); ++i) {
     slots->acquire();
     resources_.data_threads().submit([&, i, slots] {
       const auto known = partitions.find(plans[i].source.partition.value_or(""));
@@ -256,8 +262,12 @@ Result<lake::Written> LakeTiering::copy(const model::LakeRecord& record, const s
     const std::optional<Result<Copied>>& result = results[i];
     if (result && !result->ok()) {
       const bool is_bad_row = result->code() == ErrorCode::kCorruptRecord;
+      const std::string advice =
+          pace == Pace::kWhole
+              ? fmt::format("overwrite the rows again, or run `strom table undo {}`", table_.path)
+              : model::lake_repair_advice(table_.path);
       return reword(result->error(), "{}: {}{}", describe(source), result->error().message,
-                    is_bad_row ? "; " + model::lake_repair_advice(table_.path) : "");
+                    is_bad_row ? "; " + advice : "");
     }
     written.more = written.more || !result || (*result)->reached < source.end;
     if (!result) continue;
@@ -286,7 +296,8 @@ Task<Result<lake::Written>> LakeTiering::write(model::LakeRecord record, bool al
     STROM_CHECK(transaction_ == nullptr, "LAKE-1: {} has uncommitted rows of another round", table_.path);
     transaction_ = STROM_TRY(lake_->begin());
     if (follows_whole_changelog(table_, record, plans)) transaction_->set_changelog(record.owner);
-    lake::Written written = STROM_TRY(copy(record, plans, position.empty()));
+    lake::Written written =
+        STROM_TRY(copy(record, plans, position.empty() ? Pace::kTimed : Pace::kUntilFull));
     if (!written.more && !position.empty()) transaction_->set_source_position(position);
     return written;
   });
@@ -324,6 +335,55 @@ Task<Result<int64_t>> LakeTiering::remove(model::RemovalOrderPtr order, model::L
   });
 }
 
+Result<lake::Written> LakeTiering::rewrite(const model::LakeRecord& record, const lake::RefillOrder& order) {
+  using Scope = columnar::RowRemoval::Scope;
+  const model::RefillScope& scope = order.refill.scope;
+  const auto buckets = STROM_TRY(
+      reader_.buckets([&](const std::string& name) { return scope.covers(table_.partition_keys, name); }));
+  std::vector<columnar::Split> old;
+  if (order.undone.snapshot) {
+    auto planned = lake_->plan_verified(*order.undone.snapshot);
+    if (planned.code() == ErrorCode::kLakeSnapshotNotExist)
+      return in_context(planned.error(), "{}", model::kUndoneSnapshotIsGone);
+    old = STROM_TRY(std::move(planned));
+  }
+  RefillPlan plan = STROM_TRY(plan_refill(table_, order, buckets, std::move(old)));
+  const auto scope_of = [&](const std::vector<format::Value>& partition) {
+    return is_in_scope(table_, scope, partition) ? Scope::kAll : Scope::kNone;
+  };
+  columnar::PendingRemoval removal = lake_->head().current
+                                         ? STROM_TRY(lake_->remove_rows({.scope = scope_of}))
+                                         : columnar::PendingRemoval{STROM_TRY(lake_->begin())};
+  transaction_ = std::move(removal.transaction);
+  transaction_->set_changelog("");
+  STROM_TRY(copy_splits(bucket_copy(Pace::kWhole), plan.others));
+  lake::Written written = STROM_TRY(copy(record, plan.buckets, Pace::kWhole));
+  for (const auto& [bucket, end] : plan.ends)
+    written.offsets[bucket] = std::max(written.offsets[bucket], end);
+  written.removed_rows = removal.rows;
+  return written;
+}
+
+Task<Result<lake::Written>> LakeTiering::refill(model::LakeRecord record, lake::RefillOrder order) {
+  return blocking([this, record = std::move(record), order = std::move(order)]() -> Result<lake::Written> {
+    STROM_CHECK(transaction_ == nullptr, "LAKE-1: {} has uncommitted rows of another round", table_.path);
+    idle_at_.reset();
+    STROM_TRY(claim(record.owner));
+    lake::Written written;
+    if (order.refill.lake == model::Refill::LakeStep::kChanges) {
+      const std::vector<BucketPlan> plans = STROM_TRY(plan(STROM_TRY(reader_.buckets()), record.offsets));
+      transaction_ = STROM_TRY(lake_->begin());
+      if (follows_whole_changelog(table_, record, plans)) transaction_->set_changelog(record.owner);
+      written = STROM_TRY(copy(record, plans, Pace::kWhole));
+    } else {
+      written = STROM_TRY(rewrite(record, order));
+    }
+    if (!written.more) return written;
+    return make_error(ErrorCode::kRequestTimeOut,
+                      "a bucket could not be read to its end, as one commit requires");
+  });
+}
+
 Task<Result<int64_t>> LakeTiering::commit(std::string offsets_path) {
   return blocking([this, path = std::move(offsets_path)]() -> Result<int64_t> {
     STROM_CHECK(transaction_ != nullptr, "LAKE-1: {} commits offsets without a transaction", table_.path);
@@ -342,12 +402,13 @@ Task<void> LakeTiering::abort() {
   });
 }
 
-Task<Status> LakeTiering::clean_up(int64_t registered) {
-  return blocking([this, registered]() -> Status {
+Task<Status> LakeTiering::clean_up(int64_t registered, std::optional<int64_t> held) {
+  return blocking([this, registered, held]() -> Status {
     if (cancelled_) return {};
     STROM_TRY(lake_->pin(registered));
     if (!table_.options.lake_auto_expire_snapshot) return {};
-    STROM_TRY(lake_->expire(registered));
+    const bool holds = held && STROM_TRY(lake_->tiering_snapshot(*held));
+    STROM_TRY(lake_->expire(holds ? *held : registered));
     const int64_t now = resources_.runtime().clock().wall_ms();
     if (now < next_orphan_cleanup_ms_) return {};
     next_orphan_cleanup_ms_ = now + kOrphanInterval.count();

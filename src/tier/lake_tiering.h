@@ -10,7 +10,7 @@
 #include "async/thread_worker.h"
 #include "lake/round.h"
 #include "lake/row_cache.h"
-#include "tier/bucket_plan.h"
+#include "tier/bucket_copy.h"
 #include "tier/warehouse.h"
 
 namespace strom::tier {
@@ -67,14 +67,16 @@ class LakeTiering final : public lake::TableTiering {
   async::Task<Result<bool>> compact() override;
   void set_whole_round(bool is_whole) override { is_whole_round_ = is_whole; }
   async::Task<Result<int64_t>> remove(model::RemovalOrderPtr order, model::LakeOffsets tiered) override;
+  async::Task<Result<lake::Written>> refill(model::LakeRecord record, lake::RefillOrder order) override;
   async::Task<Result<int64_t>> commit(std::string offsets_path) override;
   async::Task<void> abort() override;
-  async::Task<Status> clean_up(int64_t registered) override;
+  async::Task<Status> clean_up(int64_t registered, std::optional<int64_t> held) override;
   void cancel() override { cancelled_ = true; }
   size_t cached_bytes() const override;
 
  private:
   using Partitions = std::map<std::string, std::vector<columnar::Split>>;  // by name
+  enum class Pace : uint8_t { kTimed, kUntilFull, kWhole };                // when a round stops copying
   template <class F>
   auto blocking(F work);
   std::function<bool()> timer() const;
@@ -85,7 +87,9 @@ class LakeTiering final : public lake::TableTiering {
   Result<Partitions> partitions_to_replace(const model::LakeRecord& record,
                                            const std::vector<BucketPlan>& plans);
   Result<lake::Written> copy(const model::LakeRecord& record, const std::vector<BucketPlan>& plans,
-                             bool has_timer);
+                             Pace pace);
+  Result<lake::Written> rewrite(const model::LakeRecord& record, const lake::RefillOrder& order);
+  BucketCopy bucket_copy(Pace pace);
 
   TieringResources& resources_;
   const model::TableInfo table_;

@@ -45,6 +45,8 @@ Status add_buckets(client::Connection& connection, model::TableId table,
   how.row_counts = &row_counts;
   std::map<model::TableBucket, client::SourceMarks> marks;
   how.source_marks = &marks;
+  std::map<model::TableBucket, int64_t> refills;
+  how.refills = &refills;
   const auto offsets = STROM_TRY(async::run_blocking(connection.loop(), [&] {
     return client::list_table_offsets(connection, table, partitions, patience, how);
   }));
@@ -57,6 +59,7 @@ Status add_buckets(client::Connection& connection, model::TableId table,
         buckets.back().loss_epoch = told->second;
       if (const auto told = row_counts.find(id); told != row_counts.end()) buckets.back().rows = told->second;
       if (const auto told = marks.find(id); told != marks.end()) buckets.back().source_end = told->second.end;
+      if (const auto told = refills.find(id); told != refills.end()) buckets.back().refills = told->second;
       ++id.bucket.value;
     }
   }
@@ -134,6 +137,12 @@ Result<std::vector<SourceBucket>> TableReader::buckets(const std::function<bool(
   if (!table_.is_partitioned()) {
     STROM_TRY(add_buckets(connection_, table_.table_id, {{{table_.path, std::nullopt}, std::nullopt}},
                           patience_, {asked, on_wait_}, all));
+    // A leader may not have heard of a refill's cut yet.
+    for (SourceBucket& bucket : all) {
+      const model::StartOffsets& starts = table_.options.topic.start_offsets;
+      if (table_.refill.count > 0 && starts.contains(bucket.id.bucket))
+        bucket.start = std::min(std::max(bucket.start, starts.at(bucket.id.bucket)), bucket.end);
+    }
     return all;
   }
   async::EventLoop& loop = connection_.loop();
@@ -165,8 +174,7 @@ Result<std::vector<SourceBucket>> TableReader::buckets(const std::function<bool(
   return all;
 }
 
-Result<std::map<model::TableBucket, model::Offset>> TableReader::ends(
-    const std::vector<SourceBucket>& buckets) const {
+Result<std::vector<SourceBucket>> TableReader::list_again(const std::vector<SourceBucket>& buckets) const {
   std::vector<client::ListedPartition> partitions;
   std::set<std::optional<model::PartitionId>> seen;
   std::set<std::pair<int32_t, int32_t>> numbers;
@@ -178,6 +186,12 @@ Result<std::map<model::TableBucket, model::Offset>> TableReader::ends(
   std::vector<SourceBucket> listed;
   const auto asked = [&](int32_t bucket, int32_t count) { return numbers.contains({bucket, count}); };
   STROM_TRY(add_buckets(connection_, table_.table_id, partitions, patience_, {asked}, listed));
+  return listed;
+}
+
+Result<std::map<model::TableBucket, model::Offset>> TableReader::ends(
+    const std::vector<SourceBucket>& buckets) const {
+  const std::vector<SourceBucket> listed = STROM_TRY(list_again(buckets));
   std::map<model::TableBucket, model::Offset> found;
   std::map<model::TableBucket, std::optional<model::LeaderEpoch>> losses;
   for (const SourceBucket& bucket : listed) {

@@ -31,6 +31,7 @@ struct SourceBucket {
   std::optional<model::LeaderEpoch> loss_epoch = {};  // It changes if the bucket has lost records.
   std::optional<client::CountedRows> rows = {};       // if its KV store keeps a count
   std::optional<model::Offset> source_end = {};       // see client::SourceMarks
+  std::optional<int64_t> refills = {};                // that its leader has heard of
 
   bool is_historical() const { return partition == model::kHistoricalPartition; }
 };
@@ -61,6 +62,8 @@ class TableReader {
   Result<std::vector<SourceBucket>> buckets(const std::function<bool(const std::string&)>& wanted = {},
                                             const std::function<bool(int32_t, int32_t)>& asked = {},
                                             PartitionIds* others = nullptr) const;
+  // Returns these buckets as they are now, and perhaps others, but none of a dropped partition.
+  Result<std::vector<SourceBucket>> list_again(const std::vector<SourceBucket>& buckets) const;
   // The present end of each of these buckets. kPartitionNotExists if one was dropped, and
   // kFencedLeaderEpoch if one has accepted a loss.
   Result<std::map<model::TableBucket, model::Offset>> ends(const std::vector<SourceBucket>& buckets) const;

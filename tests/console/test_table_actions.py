@@ -1,10 +1,12 @@
 """Creating, altering, loading and dropping tables on a secured cluster. The command line checks the results."""
 
+import re
+
 import pytest
 from playwright.sync_api import expect
 
 from locators import button, column, dialog, fact, heading, link, region, rows
-from office import choose_file, expect_refusal, fill, submit
+from office import READER, choose_file, expect_refusal, expect_unavailable, fill, submit
 
 
 def column_line(page, number):
@@ -76,6 +78,41 @@ def test_a_dropped_table_is_undropped_and_purged(page, office):
     button(listed, "Purge fluss.mistake").click()
     submit(page, "Purged fluss.mistake", confirm="fluss.mistake")
     assert "mistake" not in office.owner.strom("table", "list", "--dropped")
+
+
+def test_an_overwrite_and_a_dropped_partition_are_listed_and_undone(page, office):
+    old = [{"site": "eu", "n": 1}, {"site": "eu", "n": 2}]
+    office.create("regret", "site STRING, n INT", "--partition-by", "site", rows=old)
+    office.visit(page, "tables/fluss/regret/schema")
+    link(page, "Undo").click()
+    expect(heading(page, "Nothing to undo")).to_be_visible()
+    office.owner.strom("sql", "--write", "INSERT OVERWRITE regret VALUES ('eu', 9)")
+    page.reload()
+    listed = rows(page, "Replacements")
+    expect(column(page, "Replacements", 2)).to_have_text(["replaced 2 rows"])
+    expect(column(page, "Replacements", 3)).to_have_text(["2"])
+    expect(column(page, "Replacements", 5)).to_have_text([re.compile(r"^\d{4}-\d\d-\d\d ")])
+    button(listed, "Undo").click()
+    expect(dialog(page)).to_contain_text("takes back every later write to the table")
+    submit(page, "replacement", confirm="fluss.regret")
+    expect(listed).to_contain_text(["undid replacement"])
+    expect(listed).not_to_contain_text("Running")
+    assert office.scan("regret") == old
+
+    office.owner.strom("partition", "drop", "regret", "site=eu")
+    page.reload()
+    button(listed.filter(has_text="dropped partition eu with 2 rows"), "Undo").click()
+    expect(dialog(page)).to_contain_text("brings back the partition eu")
+    submit(page, "brought back partition eu", confirm="fluss.regret")
+    assert office.scan("regret") == old
+
+
+def test_a_reader_sees_what_can_be_undone_but_cannot_undo_it(page, office):
+    office.create("emptied", "n INT", rows=[{"n": 1}])
+    office.owner.strom("sql", "--write", "TRUNCATE emptied")
+    office.visit(page, "tables/fluss/emptied/undo", READER)
+    expect(column(page, "Replacements", 2)).to_have_text(["removed 1 row"])
+    expect_unavailable(page, "Undo", "You need the DROP permission")
 
 
 @pytest.mark.full

@@ -141,6 +141,10 @@ const std::vector<Kind>& kinds() {
                                      .new_options = {"c"},
                                      .incarnations = {{ServerId(0), Incarnation(7)}}}
                              .to_json()}),
+      kind<Replacement>(
+          {Replacement{.kind = Replacement::Kind::kOverwrite, .path = {"d", "t"}, .count = 1}.to_json()}),
+      kind<Refill>({Refill{.count = 1, .scope = {{{{"p", "a"}}}}, .successor = TableId(2), .held_snapshot = 3}
+                        .to_json()}),
       kind<KeepingEpochs>({KeepingEpochs{CoordinatorEpoch(1), CoordinatorEpoch(4)}.to_json()}),
       kind<ClusterMarker>({ClusterMarker{"3f2a"}.to_json(), ClusterMarker{"3f2a"}.to_gated_json()}),
       kind<FeatureList>({FeatureList{supported_features()}.to_json()}),

@@ -116,7 +116,10 @@ class ModelTiering final : public lake::TableTiering {
     removed_.clear();
     co_return;
   }
-  Task<Status> clean_up(int64_t) override { return step("clean up"); }
+  Task<Result<lake::Written>> refill(model::LakeRecord, lake::RefillOrder) override {
+    co_return Error{ErrorCode::kInvalidTable, "these tests refill no table"};
+  }
+  Task<Status> clean_up(int64_t, std::optional<int64_t>) override { return step("clean up"); }
   // A cancelled round may still commit, as a real one does that was paused inside the call.
   void cancel() override {}
   size_t cached_bytes() const override { return 0; }

@@ -6,6 +6,8 @@
 #include "cli/output/listing.h"
 #include "cli/output/row_sink.h"
 #include "cli/output/text_table.h"
+#include "client/refill.h"
+#include "client/retry.h"
 
 namespace strom::app {
 
@@ -31,6 +33,7 @@ Json replacement_json(const client::Replacement& replacement) {
           {"incomplete", replacement.incomplete},
           {"removed_partitions", replacement.removed_partitions},
           {"added_partitions", replacement.added_partitions},
+          {"running", replacement.is_running},
           {"rows", number(replacement.rows)},
           {"local_bytes", number(replacement.local_bytes)}};
 }
@@ -45,9 +48,27 @@ Status print_replacements(Output output, const std::vector<client::Replacement>&
   for (const client::Replacement& one : replacements) {
     const std::string possible = one.incomplete ? "with --accept-loss" : "yes";
     text.add({fmt::format("{}", one.id.value()), time_text(one.time), time_text(one.deadline),
-              admin::replacement_summary(one), one.obstacle.empty() ? possible : "no: " + one.obstacle});
+              admin::replacement_summary(one) + (one.is_running ? " (running)" : ""),
+              one.obstacle.empty() ? possible : "no: " + one.obstacle});
   }
   return write_out(stdout, text.take({true, false, false, false, false}));
+}
+
+// The deadline's duration applies to each stall.
+async::Task<Result<client::RefillReport>> await_undo(client::Connection& connection, client::Replacement undo,
+                                                     async::Deadline until) {
+  const async::Duration patience = until.at - connection.loop().now();
+  client::Refill refill(connection, STROM_CO_TRY(co_await client::Admin(connection).table(undo.path, until)),
+                        undo);
+  const auto finished = co_await refill.finish(patience, until.stop);
+  const auto left =
+      co_await refill.leave(async::Deadline::after(connection.loop(), std::chrono::seconds(10)));
+  if (left.ok() && left->step >= client::RefillReport::Step::kFilled) co_return left;
+  if (!left.ok() && !client::may_pass(left.code())) co_return left;
+  co_return reword(
+      finished.error(),
+      "{0}; the servers go on with the undo, which `strom table undo {1} --list` shows as running",
+      finished.error().message, undo.path);
 }
 
 Status run_table_undo(const UndoArguments& arguments, Session& session) {
@@ -57,13 +78,21 @@ Status run_table_undo(const UndoArguments& arguments, Session& session) {
   if (arguments.list) return print_replacements(arguments.output, replacements);
   if (!arguments.id && replacements.empty()) {
     return make_error(ErrorCode::kInvalidTable,
-                      "table {} has nothing to undo; dropped partitions are kept for strom.drop.keep-time",
+                      "table {} has nothing to undo; dropped partitions and replaced rows are kept for "
+                      "strom.drop.keep-time",
                       path);
   }
   const auto id = arguments.id ? model::ReplacementId(*arguments.id) : replacements.front().id.value();
-  const client::Undone undone = STROM_TRY(session.run([&](async::Deadline until) {
+  client::Undone undone = STROM_TRY(session.run([&](async::Deadline until) {
     return client::undo_replacement(session.connection(), path, id, arguments.accept_loss, until);
   }));
+  if (undone.undo && undone.undo->is_running) {
+    const client::RefillReport report = STROM_TRY(session.run(
+        [&](async::Deadline until) { return await_undo(session.connection(), *undone.undo, until); }));
+    undone.undo = report.record;
+    if (report.step == client::RefillReport::Step::kFilled)
+      fmt::print(stderr, "note: {}\n", admin::pending_lake_notice(path, report.error));
+  }
   fmt::print(stderr, "{}\n",
              undone.undo ? admin::replacement_notice(*undone.undo) : fmt::format("undid replacement {}", id));
   if (undone.may_lack_rows)
@@ -85,8 +114,9 @@ Status run_table_undo(const UndoArguments& arguments, Session& session) {
 
 std::pair<CLI::App*, Command> add_undo_command(CLI::App& group) {
   auto arguments = std::make_shared<UndoArguments>();
-  CLI::App* command =
-      group.add_subcommand("undo", "Bring back partitions that were dropped, or that an ALTER has expired.");
+  CLI::App* command = group.add_subcommand(
+      "undo",
+      "Bring back the rows that an overwrite, a truncation, a dropped partition or an ALTER has removed.");
   add_table_argument(*command, arguments->name);
   CLI::Option* list =
       command->add_flag("--list", arguments->list, "List what can be undone, and until when.");

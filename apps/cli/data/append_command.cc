@@ -2,6 +2,7 @@
 #include "cli/commands.h"
 #include "cli/data/load_options.h"
 #include "cli/session.h"
+#include "load/evolve_table.h"
 #include "load/load_file.h"
 
 namespace strom::app {
@@ -24,7 +25,10 @@ Status append(const Arguments& arguments, Session& session) {
     return make_error(ErrorCode::kInvalidTable, "table {} has a primary key: use `strom upsert`", path);
   }
   load::warn_of_mirrored_table(table, session);
-  return load::append_file(file, table, arguments.columns, session);
+  if (!arguments.file.evolve) return load::append_file(file, table, arguments.columns, session);
+  const auto evolved = STROM_TRY(load::evolve_table(file, table, arguments.columns, session));
+  if (!evolved) return {};
+  return load::append_file(file, *evolved, arguments.columns, session);
 }
 
 }  // namespace
@@ -38,6 +42,7 @@ Command add_append_command(CLI::App& app) {
            "Comma-separated list of the columns to read. The file's others are ignored, and the "
            "table's others become null.");
   add_file_options(*command, arguments->file, "those of --columns, or else the table's columns");
+  add_evolve_option(*command, arguments->file);
   add_server_options(*command, arguments->server);
   return with_session(command, arguments, append).second;
 }

@@ -1,6 +1,7 @@
 #include "cli/data/load_options.h"
 
 #include "base/display_text.h"
+#include "cli/choice.h"
 
 namespace strom::app {
 
@@ -27,6 +28,20 @@ std::vector<std::string> paths_of_option(const CLI::App& command, const CLI::Opt
   return paths;
 }
 
+void add_evolve_option(CLI::App& command, load::FileArguments& arguments) {
+  arguments.has_evolve_option = true;
+  const auto evolve = [&arguments] {
+    arguments.evolve = true;
+    arguments.read.json_as_text = true;
+  };
+  command
+      .add_flag_callback("--evolve", evolve,
+                         "Add the input's new columns to the table, and change the types of columns that "
+                         "cannot hold its values.")
+      ->group("Input")
+      ->excludes("--no-header");
+}
+
 void add_file_options(CLI::App& command, load::FileArguments& arguments, const std::string& columns) {
   const auto option = [&](const char* name, auto& value, const std::string& help) {
     return command.add_option(name, value, help)->group("Input");
@@ -35,7 +50,7 @@ void add_file_options(CLI::App& command, load::FileArguments& arguments, const s
     return command.add_flag(name, value, help)->group("Input");
   };
   option("--format", arguments.format, "Input format. Default: inferred from the file.")
-      ->transform(CLI::CheckedTransformer(
+      ->transform(choice_of(
           std::vector<std::pair<std::string, load::FileFormat>>{{"csv", load::FileFormat::kCsv},
                                                                 {"tsv", load::FileFormat::kTsv},
                                                                 {"json", load::FileFormat::kJson},

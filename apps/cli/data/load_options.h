@@ -10,6 +10,9 @@ namespace strom::app {
 // The options of FileArguments. `columns` says, for the help, which columns a CSV file without a header has.
 void add_file_options(CLI::App& command, load::FileArguments& arguments, const std::string& columns);
 
+// Adds --evolve. Call it after add_file_options().
+void add_evolve_option(CLI::App& command, load::FileArguments& arguments);
+
 // Adds the positional arguments that name files, directories and globs.
 void add_path_arguments(CLI::App& command, std::vector<std::string>& paths);
 // A shell expands `--from *.csv` into one value of the option, followed by positional arguments. Returns both

@@ -7,6 +7,7 @@
 #include "cli/session.h"
 #include "client/table_keys.h"
 #include "client/upsert_writer.h"
+#include "load/evolve_table.h"
 #include "load/load_file.h"
 #include "text/key_text.h"
 
@@ -39,8 +40,11 @@ Result<model::TableInfo> keyed_table_of(Session& session, const std::string& nam
 
 Status upsert(const Arguments& arguments, Session& session) {
   const auto file = STROM_TRY(load::InputSet::open(arguments.file, arguments.paths));
-  return load::upsert_file(file, STROM_TRY(keyed_table_of(session, arguments.table)), arguments.columns,
-                           session);
+  const auto table = STROM_TRY(keyed_table_of(session, arguments.table));
+  if (!arguments.file.evolve) return load::upsert_file(file, table, arguments.columns, session);
+  const auto evolved = STROM_TRY(load::evolve_table(file, table, arguments.columns, session));
+  if (!evolved) return {};
+  return load::upsert_file(file, *evolved, arguments.columns, session);
 }
 
 // Rows of the table that have values in the key's columns only.
@@ -102,6 +106,7 @@ Command add_upsert_command(CLI::App& app) {
            "Comma-separated list of columns for a partial update, including the primary key. Other "
            "columns keep their values.");
   add_file_options(*command, arguments->file, "those of --columns, or else the table's columns");
+  add_evolve_option(*command, arguments->file);
   add_server_options(*command, arguments->server);
   return with_session(command, arguments, upsert).second;
 }

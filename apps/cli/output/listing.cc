@@ -1,5 +1,6 @@
 #include "cli/output/listing.h"
 
+#include "cli/choice.h"
 #include "cli/output/row_sink.h"
 #include "json/json.h"
 #include "text/time_text.h"
@@ -8,7 +9,7 @@ namespace strom::app {
 
 void add_output_option(CLI::App& command, Output& output) {
   command.add_option("-o,--output", output, "Output format: table or json.")
-      ->transform(CLI::CheckedTransformer(
+      ->transform(choice_of(
           std::vector<std::pair<std::string, Output>>{{"table", Output::kTable}, {"json", Output::kJson}}))
       ->option_text("table|json");
 }

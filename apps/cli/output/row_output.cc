@@ -1,5 +1,7 @@
 #include "cli/output/row_output.h"
 
+#include "cli/choice.h"
+
 namespace strom::app {
 
 namespace {
@@ -11,7 +13,7 @@ void add_output_formats(CLI::App& command, RowOutput& output, bool parquet) {
   if (parquet) formats.emplace_back("parquet", RowOutput::kParquet);
   command
       .add_option("-o,--output", output, "Output format. Use arrow for a file and arrow-stream for a pipe.")
-      ->transform(CLI::CheckedTransformer(formats))
+      ->transform(choice_of(formats))
       ->option_text(std::string("table|csv|spreadsheet|json|arrow|arrow-stream") +
                     (parquet ? "|parquet" : ""));
 }

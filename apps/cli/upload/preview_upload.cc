@@ -154,13 +154,14 @@ Result<UploadJson> make_preview(const UploadJob& job, const load::LoadHook& hook
                                {.schema = table.schema, .partition_keys = table.partition_keys}, checked,
                                max_partitions));
     notices.rounded_time = checked.rounded_time;
+    notices.leading_zeros = checked.leading_zeros;
   }
   const auto source = STROM_TRY(file.read(matcher, notices));
   const auto rows = read_preview(*source, job, matcher, notices);
   if (!rows.ok()) {
     return in_context(rows.error(), "{}", load::InputSet(file).place_text(0, source->position()));
   }
-  if (notices.rounded_time) notices.warnings.emplace_back(load::kRoundedTimeWarning);
+  notices.warn_of_changed_values();
   const UploadJson parameters = inferred_parameters(file.arguments());
   UploadJson preview{
       {"format", parameters["format"]}, {"columns", columns},           {"rows", rows->first},

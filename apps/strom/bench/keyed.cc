@@ -2,6 +2,8 @@
 
 #include <cmath>
 
+#include "cli/choice.h"
+
 namespace strom::app::bench {
 
 using model::DataType;
@@ -47,7 +49,7 @@ void add_popularity_option(CLI::App& command, Popularity& popularity) {
   command
       .add_option("--popularity", popularity,
                   "Key distribution: uniform, or zipf (skewed toward a few hot keys).")
-      ->transform(CLI::CheckedTransformer(kNames, CLI::ignore_case))
+      ->transform(choice_of(kNames, CLI::ignore_case))
       ->default_str("uniform");
 }
 

@@ -6,6 +6,7 @@
 #include "admin/rebalance.h"
 #include "base/contains.h"
 #include "cli/admin/health_report.h"
+#include "cli/choice.h"
 #include "cli/output/listing.h"
 #include "cli/output/report.h"
 #include "cli/session.h"
@@ -140,8 +141,9 @@ Status rebalance(const Arguments& arguments, Session& session) {
 }
 
 template <class T>
-void add_choice(CLI::Option* option, std::vector<std::pair<std::string, T>> words, const std::string& text) {
-  option->transform(CLI::CheckedTransformer(std::move(words)))->option_text(text);
+void add_choice(CLI::Option* option, const std::vector<std::pair<std::string, T>>& words,
+                const std::string& text) {
+  option->transform(choice_of(words))->option_text(text);
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include "async/posix_disk.h"
+#include "cli/choice.h"
 #include "log/checkpoint.h"
 #include "log/disk_properties.h"
 #include "log/journal_files.h"
@@ -178,8 +179,7 @@ Command add_dump_command(CLI::App& app) {
   command
       ->add_option("--log-format", arguments->rows.log_format,
                    "Log format of the table, for use with --schema.")
-      ->transform(
-          CLI::CheckedTransformer(formats, CLI::ignore_case).description("{arrow,indexed,compacted}"));
+      ->transform(choice_of(formats, CLI::ignore_case).description("{arrow,indexed,compacted}"));
   return [arguments] {
     const auto whole = run(*arguments);
     std::fflush(stdout);

@@ -1,9 +1,10 @@
-// Creates and drops databases, tables and partitions, and undrops and purges tables.
+// Creates and drops databases, tables and partitions, undrops and purges tables, and undoes replacements.
 import { useState } from "preact/hooks";
-import type { Dropped, DroppedTable, Warned } from "../api/change_types";
+import type { Dropped, DroppedTable, Replacement, Undone, Warned } from "../api/change_types";
 import { apiUrl, send, tableUrl } from "../api/client";
 import type { Table } from "../api/types";
 import { tableName, timestamp } from "../lib/format";
+import { undoEffects, undoWarnings } from "../lib/replacements";
 import { href, setQuery, tableHref } from "../lib/router";
 import { emptyDraft, toNewTable } from "../lib/table_draft";
 import { ActionForm } from "../ui/action";
@@ -140,8 +141,28 @@ export function DropPartitionForm({ table, name, onClose }: TableFormProps & { n
   return (
     <ActionForm title={`Drop the partition ${name}`} verb="Drop" confirm={name} run={run} onClose={onClose}>
       <p>{`This ${purge ? "permanently deletes" : "removes"} the partition and its rows from ${tableName(table)}.`}</p>
-      {!purge && <p>The command strom table undo brings it back for strom.drop.keep-time, which is one day by default.</p>}
+      {!purge && <p>The Undo tab brings it back for strom.drop.keep-time, which is one day by default.</p>}
       {table.lake_format && <Check label="Also remove its tiered rows from the lake" checked={purge} onChange={setPurge} />}
+    </ActionForm>
+  );
+}
+
+export function UndoForm({ table, replacement, onClose }: TableFormProps & { replacement: Replacement }) {
+  const [acceptLoss, setAcceptLoss] = useState(false);
+  const { id, summary, running } = replacement;
+  const name = tableName(table);
+  const run = async () => {
+    const undone = await send<Undone>("POST", tableUrl(table, "undo"), { id, accept_loss: acceptLoss });
+    const title = undone.running ? `The undo of replacement ${id} is still running` : `Undid replacement ${id}`;
+    return { title, warnings: undoWarnings(undone) };
+  };
+  return (
+    <ActionForm title={`Undo replacement ${id} of ${name}`} verb="Undo" confirm={name} run={run} onClose={onClose}>
+      <p class="text">{`This replacement ${summary}${running ? ", and is still running" : ""}.`}</p>
+      {undoEffects(replacement).map((effect) => (
+        <p key={effect}>{effect}</p>
+      ))}
+      <Check label="Undo it even if acknowledged rows may be missing" checked={acceptLoss} onChange={setAcceptLoss} />
     </ActionForm>
   );
 }

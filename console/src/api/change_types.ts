@@ -51,6 +51,36 @@ export interface Dropped {
   dropped: Omit<DroppedTable, "can"> | null;
 }
 
+export interface Replacement {
+  id: Int64;
+  kind: "drop-partition" | "alter" | "overwrite" | "truncate";
+  summary: string;
+  time: number;
+  /** Null if `obstacle` says why it cannot be undone. */
+  deadline: number | null;
+  obstacle: string | null;
+  incomplete: boolean;
+  running: boolean;
+  /** The partitions that an overwrite or a truncation named. */
+  scope: string | null;
+  removed_partitions: string[];
+  added_partitions: string[];
+  rows: Int64 | null;
+  missing_permissions: string[];
+}
+
+export interface Replacements extends Page {
+  replacements: Replacement[];
+}
+
+export interface Undone extends Warned {
+  running: boolean;
+  notice: string | null;
+  may_lack_rows: boolean;
+  needs_rebalance: boolean;
+  leaderless_buckets: number;
+}
+
 export interface Written extends Warned {
   acknowledged: number | Int64;
   valid_rows: number | Int64;

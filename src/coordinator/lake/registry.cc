@@ -98,6 +98,25 @@ bool advances_lake(const LakeSnapshot& registered, const LakeOffsets& offsets) {
   });
 }
 
+// REP-2: between a refill's decision and its one commit, no snapshot may get some of its rows.
+Status admit_during_refill(const TableState& table, LakePreparation& how) {
+  const model::Refill& refill = table.registration.refill;
+  const bool is_pending = refill.is_active() && (!table.lake || table.lake->refilled < refill.count);
+  const int64_t expected = !is_pending ? 0 : refill.step == model::Refill::Step::kFilled ? refill.count : -1;
+  // The one commit may need a repair first.
+  if (how.refill != expected && (!how.is_repair || expected < 0)) {
+    return make_error(
+        ErrorCode::kFencedTieringEpoch,
+        "the rows of {} were replaced, which only the next round of a Strom worker from release 0.5 "
+        "on can tier",
+        table.path);
+  }
+  if (how.refill_rows == 0) return {};
+  how.removed = model::RemovedRows{-how.refill, how.refill_rows};
+  how.drops_partitions = refill.scope.swaps_partitions;
+  return {};
+}
+
 }  // namespace
 
 Result<const TableState*> LakeRegistry::find(TableId table) const {
@@ -205,6 +224,7 @@ Task<Result<std::string>> LakeRegistry::note_prepared(TableId table, DroppedRows
   const auto turn = co_await changing_.next();
   const TableState& found = *STROM_CO_TRY(find(table));
   const model::LakeTableNode before = found.lake.value_or(model::LakeTableNode());
+  STROM_CO_TRY(admit_during_refill(found, how));
   if (how.removed && before.removed_rows(how.removed->removal)) {
     co_return make_error(ErrorCode::kFencedTieringEpoch, "another round has completed the removal from {}",
                          found.path);
@@ -215,8 +235,8 @@ Task<Result<std::string>> LakeRegistry::note_prepared(TableId table, DroppedRows
                                               make_uuid(high, runtime_.random()));
   const int64_t losses = how.losses.value_or(lake_losses(found));
   const model::RemovedRows removed = how.removed.value_or(model::RemovedRows());
-  after.add_prepared(
-      {stem + ".offsets", losses, how.is_repair, removed.removal, removed.rows, false, how.drops_partitions});
+  after.add_prepared({stem + ".offsets", losses, how.is_repair, removed.removal, removed.rows, false,
+                      how.drops_partitions, how.refill});
   STROM_CHECK(after.find_prepared(stem + ".offsets") != nullptr, "the lake node does not name {}", stem);
   after.kept_partitions.assign(dropped.kept.begin(), dropped.kept.end());
   if (dropped.has_new ||
@@ -349,6 +369,7 @@ Task<Status> LakeRegistry::commit(TableId table, model::LakeSnapshotEntry entry,
     after.may_lack_losses = false;
   }
   if (prepared != nullptr) after.complete_removal(prepared->name);
+  if (prepared != nullptr) after.refilled = std::max(after.refilled, prepared->refill);
   STROM_CO_TRY(co_await coordinator_.submit(CommitLakeSnapshot{
       table, before, after, prepared != nullptr ? std::optional(prepared->losses) : std::nullopt}));
   turn.end();

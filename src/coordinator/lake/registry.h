@@ -18,6 +18,9 @@ struct LakePreparation {
   bool has_lake_only_rows = false;
   std::optional<model::RemovedRows> removed = std::nullopt;
   bool drops_partitions = false;  // as in model::RemovalOrder
+  // The snapshot is the one commit of the refill with this count, and removes so many rows.
+  int64_t refill = 0;
+  int64_t refill_rows = 0;
 };
 
 class LakeRegistry {

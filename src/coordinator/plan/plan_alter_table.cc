@@ -24,13 +24,6 @@ using metastore::Operation;
 
 namespace {
 
-void tell_table(const State& state, const TableState& table, Plan& plan) {
-  UpdateMetadata news;
-  for (const auto& [server, registration] : state.servers) news.servers.push_back(server);
-  news.update.tables.push_back(table_info(table));
-  if (!news.servers.empty()) plan.sends.push_back(std::move(news));
-}
-
 // Before the first snapshot, only the maintenance defaults show that the lake was once enabled.
 bool may_have_lake_table(const TableState& table) {
   return is_lake_table(table) || table.lake ||
@@ -209,6 +202,13 @@ Result<Plan> raise_purge_time(const State& state, TableState table, Timestamp no
 }
 
 }  // namespace
+
+void tell_table(const State& state, const TableState& table, Plan& plan) {
+  UpdateMetadata news;
+  for (const auto& [server, registration] : state.servers) news.servers.push_back(server);
+  news.update.tables.push_back(table_info(table));
+  if (!news.servers.empty()) plan.sends.push_back(std::move(news));
+}
 
 Plan plan_alter_table(const State& state, const Settings& settings, const AlterTable& event, Timestamp now) {
   Plan refused;

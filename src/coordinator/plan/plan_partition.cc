@@ -7,6 +7,7 @@
 #include "coordinator/leader_rack.h"
 #include "coordinator/plan.h"
 #include "coordinator/replace/plan.h"
+#include "coordinator/replace/refill.h"
 #include "model/node_paths.h"
 
 namespace strom::coordinator {
@@ -78,17 +79,18 @@ Result<NewPartition> check(const State& state, const Settings& settings, const T
   auto resolved =
       STROM_TRY(model::resolve_partition(event.path, table.registration.partition_keys, event.spec, use));
   NewPartition made{resolved.name(), {}};
-  if (event.ignore_if_exists && table.partitions.contains(made.name)) return made;
+  if ((event.ignore_if_exists || event.is_swap) && table.partitions.contains(made.name)) return made;
   if (event.historical && !table_info(table).options.lake_historical_partition) return made;  // altered since
   // A mirror copies every partition of its source, however old.
-  if (!event.historical && event.mirror == 0) STROM_TRY(check_time(table, resolved, input.now));
+  if (!event.historical && event.mirror == 0 && !event.is_swap)
+    STROM_TRY(check_time(table, resolved, input.now));
   STROM_TRY(check_partition_directory(made.name, PartitionId(state.next_partition_id)));
   const int32_t replication_factor = table_info(table).options.replication_factor.value_or(1);
   made.assignment =
-      STROM_TRY(assign_replicas(table.registration.bucket_count, replication_factor,
+      STROM_TRY(assign_replicas(new_partition_buckets(state, table, made.name), replication_factor,
                                 servers_for_replicas(state, replication_factor, min_in_sync(state, settings)),
                                 input.random, leader_rack_of(table)));
-  STROM_TRY(check_limits(settings, table, made.name));
+  if (!event.is_swap) STROM_TRY(check_limits(settings, table, made.name));
   STROM_TRY(check_document_size(ErrorCode::kBucketMaxNum, "the replica assignment",
                                 model::PartitionAssignment{table.id(), made.assignment}.to_json().size()));
   return made;
@@ -113,7 +115,7 @@ Plan plan_create_partition(const State& state, const Settings& settings, const C
   const PartitionId id(state.next_partition_id);
   PartitionState partition{made->name, {table_id, id, take_remote_dir(state, settings, plan)}, {}};
   if ((*table)->registration.bucket_count_epoch > 0)
-    partition.registration.bucket_count = (*table)->registration.bucket_count;
+    partition.registration.bucket_count = static_cast<int32_t>(made->assignment.size());
   model::PartitionAssignment document{table_id, made->assignment};
   plan.writes.push_back(
       Operation::put(std::string(node_paths::kPartitionIdCounter), model::encode_counter(id.value + 1)));
@@ -168,8 +170,11 @@ Plan plan_drop_partition(const State& state, const Settings& settings, const Dro
                             model::kLakeHistoricalPartitionKey);
     return plan;
   }
-  if (event.expiry &&
-      !(is_due(**table, partition.name, now) && may_expire(**table, partition, *event.expiry, now)))
+  const model::Refill& refill = (*table)->registration.refill;
+  if (event.expiry && (refill.is_active() || !is_due(**table, partition.name, now) ||
+                       !may_expire(**table, partition, *event.expiry, now)))
+    return plan;
+  if (event.is_swap && (refill.step != model::Refill::Step::kDecided || refill.id != event.keep->id))
     return plan;
   std::optional<ReplacementState> keeper = keeper_of(state, **table, partition, event, now);
   // No client waits for an expiry, so one that could not be undone waits for the record's deadline.

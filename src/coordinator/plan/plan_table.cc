@@ -97,22 +97,8 @@ Plan plan_create_table(const State& state, const Settings& settings, const Creat
   auto registration = model::TableRegistration::make(id, *descriptor, remote_dir, input.now);
   if (!registration.ok()) return refuse(registration.error());
   registration->enforces_ttl = event.enforces_ttl;
-  std::map<BucketId, std::vector<ServerId>> assignment;
-  if (!descriptor->is_partitioned()) {
-    auto options = model::TableOptions::parse(descriptor->properties);
-    if (!options.ok()) return refuse(options.error());
-    const int32_t factor = options->replication_factor.value_or(1);
-    auto assigned = !event.assignment.empty()
-                        ? accept_assignment(state, event.assignment, registration->bucket_count, factor)
-                        : assign_replicas(registration->bucket_count, factor,
-                                          servers_for_replicas(state, factor, min_in_sync(state, settings)),
-                                          input.random, options->leader_rack);
-    if (!assigned.ok()) return refuse(assigned.error());
-    assignment = std::move(*assigned);
-    const Status fits = check_document_size(ErrorCode::kBucketMaxNum, "the replica assignment",
-                                            model::TableAssignment{assignment}.to_json().size());
-    if (!fits.ok()) return refuse(fits.error());
-  }
+  auto assignment = assign_new_table(state, settings, *registration, event.assignment, input.random);
+  if (!assignment.ok()) return refuse(assignment.error());
   if (event.ignore_if_exists && state.find_table(event.path) != nullptr) return {};
   if (!state.databases.contains(event.path.database)) {
     return refuse(
@@ -124,21 +110,45 @@ Plan plan_create_table(const State& state, const Settings& settings, const Creat
   auto ddl = required_lake_ddl(event.path, nullptr, *descriptor).value();
   if (ddl && ddl != event.applied) return {.answer = *std::move(ddl)};
 
-  TableState table{event.path, std::move(*registration), model::SchemaId(1), descriptor->schema, {}, {}};
+  publish_new_table(state,
+                    {event.path, std::move(*registration), model::SchemaId(1), descriptor->schema, {}, {}},
+                    *std::move(assignment), plan);
+  return plan;
+}
+
+Result<model::BucketAssignments> assign_new_table(const State& state, const Settings& settings,
+                                                  const model::TableRegistration& table,
+                                                  const std::vector<std::vector<ServerId>>& chosen,
+                                                  uint64_t random) {
+  if (table.is_partitioned()) return model::BucketAssignments();
+  const auto options = STROM_TRY(model::TableOptions::parse(table.properties));
+  const int32_t factor = options.replication_factor.value_or(1);
+  model::BucketAssignments assignment = STROM_TRY(
+      !chosen.empty() ? accept_assignment(state, chosen, table.bucket_count, factor)
+                      : assign_replicas(table.bucket_count, factor,
+                                        servers_for_replicas(state, factor, min_in_sync(state, settings)),
+                                        random, options.leader_rack));
+  STROM_TRY(check_document_size(ErrorCode::kBucketMaxNum, "the replica assignment",
+                                model::TableAssignment{assignment}.to_json().size()));
+  return assignment;
+}
+
+void publish_new_table(const State& state, TableState table, model::BucketAssignments assignment,
+                       Plan& plan) {
+  const int64_t next_id = table.id().value + 1;
   // A schema that a failed attempt left behind is overwritten: without a table node it means nothing.
   plan.writes.push_back(
-      Operation::put(node_paths::schema(event.path, table.schema_id), to_buffer(table.schema.to_json())));
+      Operation::put(node_paths::schema(table.path, table.schema_id), to_buffer(table.schema.to_json())));
   plan.writes.push_back(
-      Operation::put(std::string(node_paths::kTableIdCounter), model::encode_counter(id.value + 1)));
-  if (!descriptor->is_partitioned()) add_buckets(state, table, std::move(assignment), plan);
+      Operation::put(std::string(node_paths::kTableIdCounter), model::encode_counter(next_id)));
+  if (!table.is_partitioned()) add_buckets(state, table, std::move(assignment), plan);
   plan.writes.push_back(
-      Operation::put(node_paths::table(event.path), to_buffer(table.registration.to_json())));
-  plan.changes.push_back(SetNextIds{id.value + 1, state.next_partition_id});
+      Operation::put(node_paths::table(table.path), to_buffer(table.registration.to_json())));
+  plan.changes.push_back(SetNextIds{next_id, state.next_partition_id});
   MetadataUpdate update;
   update.tables.push_back(table_info(table));
   tell_leaders(state, leaderships(table), std::move(update), plan);
   plan.changes.push_back(PutTable{std::move(table)});
-  return plan;
 }
 
 void announce_drop(const State& state, const TableState& table, Plan& plan) {
@@ -169,6 +179,11 @@ Plan plan_drop_table(const State& state, const Settings& settings, const DropTab
   Plan plan;
   const TableState* table = state.find_table(event.path);
   if (table != nullptr && event.id && table->id() != *event.id) table = nullptr;
+  // The decision may have been committed after this drop was queued.
+  if (const TableState* target =
+          event.is_successor ? state.find_table(model::public_path(event.path)) : nullptr;
+      target != nullptr && target->registration.refill.copies_from(event.id))
+    return plan;
   if (table != nullptr && event.keep) {
     keep_table(state, *table, *event.keep, now, plan);
   } else if (table != nullptr) {

@@ -39,18 +39,24 @@ void note_changed_options(const model::Properties& before, const model::Properti
 // Adds to `plan` a record for the partitions that `altered` expires, if there are any.
 void keep_old_retention(const State& state, const TableState& table, const TableState& altered,
                         const KeepReplaced& keep, Timestamp now, Plan& plan);
+// Adds to `plan` that no later replacement gets this ID.
+void reserve_replacement_id(const State& state, ReplacementId id, Plan& plan);
 void put_replacement(const State& state, ReplacementState replacement, Plan& plan);
 // Adds to `plan` that the table's lake may get rows under these partition names, which those that are kept
 // lack. The record `except` is left alone.
 void note_reused_names(const State& state, TableId table, const std::set<std::string>& names,
                        std::optional<ReplacementId> except, Plan& plan);
+// Adds to `plan` that the table's lake loses the rows of the kept partitions in this scope.
+void note_replaced_scope(const State& state, const TableState& table, const model::RefillScope& scope,
+                         Plan& plan);
 void note_lake_repair(const State& state, TableId table, Plan& plan);
 
 // --- plan_release.cc
 Plan plan_release_replacements(const State& state, const Settings& settings,
                                const ReleaseReplacements& event);
 // Returns whether the event deletes anything of this record.
-bool is_released_by(const ReplacementState& replacement, const ReleaseReplacements& event);
+bool is_released_by(const State& state, const ReplacementState& replacement,
+                    const ReleaseReplacements& event);
 // Returns whether the deadline has passed, or the table is gone permanently.
 bool is_overdue(const State& state, const ReplacementState& replacement, Timestamp now);
 // Returns whether the bucket's files must stay, because its table or its partition can come back.
@@ -60,6 +66,11 @@ bool is_kept(const State& state, const TableBucket& bucket);
 Error no_replacement(const TablePath& path, ReplacementId id);
 // Returns why no undo is possible, or an empty string.
 std::string why_no_undo(const State& state, const ReplacementState& replacement, Timestamp now);
+// Returns the record if the table can undo it now.
+Result<const ReplacementState*> find_undoable(const State& state, const TableState& table, ReplacementId id,
+                                              Timestamp now);
+// Adds to `plan` that a refill's record has no partitions, and ends once its undo has finished.
+void mark_undone(const State& state, ReplacementState replacement, Plan& plan);
 // Returns why an undo may lose acknowledged rows, as far as the metadata shows it. Its table must exist.
 std::optional<std::string> undo_risk(const State& state, const ReplacementState& replacement);
 // Returns the table's current partitions that an undo drops.

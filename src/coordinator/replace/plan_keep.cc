@@ -59,15 +59,20 @@ ReplacementState new_replacement(const State& state, const TableState& table, Re
           .seal = keep.how.seal};
 }
 
+void reserve_replacement_id(const State& state, ReplacementId id, Plan& plan) {
+  const int64_t next = std::max(state.next_replacement_id, id.value + 1);
+  plan.writes.push_back(
+      Operation::put(std::string(node_paths::kReplacementCounter), model::encode_counter(next)));
+  plan.changes.emplace_back(SetNextReplacement{next});
+}
+
 void put_replacement(const State& state, ReplacementState replacement, Plan& plan) {
   const ReplacementId id = replacement.record.id;
   if (!state.replacements.contains(id)) {
     const model::KeepingEpochs epochs{state.replacing_since.value_or(state.epoch), state.epoch};
     plan.writes.push_back(
         Operation::put(std::string(node_paths::kReplacements), to_buffer(epochs.to_json())));
-    plan.writes.push_back(
-        Operation::put(std::string(node_paths::kReplacementCounter),
-                       model::encode_counter(std::max(state.next_replacement_id, id.value + 1))));
+    reserve_replacement_id(state, id, plan);
   }
   plan.writes.push_back(Operation::put(node_paths::replacement(id), to_buffer(replacement.record.to_json())));
   plan.changes.emplace_back(PutReplacement{std::move(replacement)});
@@ -77,6 +82,13 @@ std::optional<ReplacementState> keeper_of(const State& state, const TableState& 
                                           const PartitionState& partition, const DropPartition& event,
                                           Timestamp now) {
   if (!why_partitions_are_not_kept(table).empty()) return std::nullopt;
+  if (event.is_swap) {
+    const auto found = state.replacements.find(event.keep->id);
+    if (found == state.replacements.end()) return std::nullopt;
+    ReplacementState keeper = found->second;
+    keeper.seal = event.keep->how.seal;
+    return keeper;
+  }
   if (event.keep) return new_replacement(state, table, Replacement::Kind::kDropPartition, *event.keep);
   if (!event.expiry) return std::nullopt;
   for (const auto& [id, replacement] : std::views::reverse(state.replacements)) {
@@ -144,17 +156,33 @@ void note_reused_names(const State& state, TableId table, const std::set<std::st
   const bool is_historical = names.contains(std::string(model::kHistoricalPartition));
   const auto affects = [&](const ReplacementState& replacement) {
     const auto is_reused = [&](const auto& kept) { return names.contains(kept.first); };
+    // The undo of a refill restores the lake too.
     return replacement.record.id != except &&
-           (is_historical || std::ranges::any_of(replacement.partitions, is_reused));
+           (is_historical ||
+            (!replacement.record.is_refill() && std::ranges::any_of(replacement.partitions, is_reused)));
   };
   note_lake_conflict(state, table,
                      is_historical ? "the table has had a historical partition since" : kNameWasReused,
                      affects, plan);
 }
 
+void note_replaced_scope(const State& state, const TableState& table, const model::RefillScope& scope,
+                         Plan& plan) {
+  const auto is_covered = [&](const auto& kept) {
+    return scope.covers(table.registration.partition_keys, kept.first);
+  };
+  const auto affects = [&](const ReplacementState& one) {
+    return !one.record.is_refill() && std::ranges::any_of(one.partitions, is_covered);
+  };
+  note_lake_conflict(state, table.id(), "its partition has been overwritten in the lake since", affects,
+                     plan);
+}
+
 void note_lake_repair(const State& state, TableId table, Plan& plan) {
-  const auto has_partitions = [](const ReplacementState& one) { return !one.partitions.empty(); };
-  note_lake_conflict(state, table, "the lake has been repaired since", has_partitions, plan);
+  const auto affects = [](const ReplacementState& one) {
+    return !one.partitions.empty() || one.record.is_refill();
+  };
+  note_lake_conflict(state, table, "the lake has been repaired since", affects, plan);
 }
 
 }  // namespace strom::coordinator

@@ -4,6 +4,7 @@
 #include "base/contains.h"
 #include "coordinator/dropped/plan.h"
 #include "coordinator/replace/plan.h"
+#include "coordinator/replace/refill.h"
 #include "model/node_paths.h"
 #include "model/remote_log_paths.h"
 #include "model/remote_paths.h"
@@ -64,9 +65,13 @@ void release_partition(const State& state, const Settings& settings, const Repla
 
 }  // namespace
 
-bool is_released_by(const ReplacementState& replacement, const ReleaseReplacements& event) {
+bool is_released_by(const State& state, const ReplacementState& replacement,
+                    const ReleaseReplacements& event) {
   const model::Replacement& record = replacement.record;
   if (record.table != event.table || (event.id && record.id != *event.id)) return false;
+  if (const TableState* table = state.find_table(event.table);
+      table != nullptr && event.partition && record.is_refill())
+    return record.scope.covers(table->registration.partition_keys, *event.partition);
   return !event.partition || replacement.partitions.contains(*event.partition) ||
          contains(record.added, *event.partition);
 }
@@ -75,19 +80,26 @@ Plan plan_release_replacements(const State& state, const Settings& settings,
                                const ReleaseReplacements& event) {
   Plan plan{.in_parts = true};
   for (const auto& [id, replacement] : state.replacements) {
-    if (!is_released_by(replacement, event)) continue;
-    if (event.partition) {
+    if (!is_released_by(state, replacement, event)) continue;
+    if (is_in_use(state, replacement.record)) {
+      ReplacementState doomed = replacement;
+      doomed.record.obstacle = "it was purged";
+      doomed.record.expires = Timestamp(0);
+      put_replacement(state, std::move(doomed), plan);
+    } else if (event.partition && !replacement.record.is_refill()) {
       release_partition(state, settings, replacement, *event.partition, plan);
     } else {
       release_record(state, settings, replacement, plan);
     }
   }
+  if (const TableState* table = state.find_table(event.table))
+    store_refill(state, *table, table->registration, plan);
   return plan;
 }
 
 bool is_overdue(const State& state, const ReplacementState& replacement, Timestamp now) {
   const model::Replacement& record = replacement.record;
-  return now >= record.expires ||
+  return (now >= record.expires && !is_in_use(state, record)) ||
          (state.find_table(record.table) == nullptr && !is_kept(state, record.table));
 }
 

@@ -7,6 +7,7 @@
 #include "coordinator/dropped/plan.h"
 #include "coordinator/lake/rules.h"
 #include "coordinator/replace/plan.h"
+#include "coordinator/replace/refill.h"
 #include "model/node_paths.h"
 
 namespace strom::coordinator {
@@ -49,22 +50,33 @@ Status check_partitions_fit(const Settings& settings, const TableState& table,
 Result<const ReplacementState*> checked_replacement(const State& state, const Settings& settings,
                                                     const TableState& table, const Undo& undo,
                                                     Timestamp now) {
-  const auto found = state.replacements.find(undo.id);
-  if (found == state.replacements.end() || found->second.record.table != table.id())
-    return no_replacement(table.path, undo.id);
-  if (const std::string reason = why_no_undo(state, found->second, now); !reason.empty()) {
-    return make_error(ErrorCode::kInvalidTable, "replacement {} of table {} cannot be undone, because {}",
-                      undo.id, table.path, reason);
-  }
-  STROM_TRY(check_partitions_fit(settings, table, found->second, now));
-  if (const auto risk = undo_risk(state, found->second); risk && !undo.accept_loss) {
+  const ReplacementState* found = STROM_TRY(find_undoable(state, table, undo.id, now));
+  STROM_TRY(check_partitions_fit(settings, table, *found, now));
+  if (const auto risk = undo_risk(state, *found); risk && !undo.accept_loss) {
     return make_error(
         ErrorCode::kIneligibleReplica,
         "a kept partition of {0} may lack acknowledged rows, because {1}; to bring it back anyway, "
         "run `strom table undo {0} --id {2} --accept-loss`",
         table.path, *risk, undo.id);
   }
-  return &found->second;
+  return found;
+}
+
+// Returns why the old rows of a refill can no longer be put together, or an empty string.
+std::string why_cut_is_unusable(const State& state, const TableState& table,
+                                const ReplacementState& replacement) {
+  const model::Replacement& record = replacement.record;
+  const bool had_lake = record.lake != model::Refill::LakeStep::kNone;
+  if (is_lake_table(table) != had_lake || (!had_lake && table.lake && table.lake->commit_time > record.time))
+    return had_lake ? "the table's lake is disabled" : "the table's lake has been enabled since";
+  if (record.scope.swaps_partitions || !replacement.cut) return "";
+  // An expired partition would have gone by now in any case.
+  const bool may_expire = !had_lake && table_info(table).is_auto_partitioned();
+  for (const auto& [name, bucket] : replacement.cut->buckets) {
+    if (!may_expire && !state.find_bucket(name))
+      return "one of its partitions has been dropped or overwritten since";
+  }
+  return losses_in(state, *replacement.cut) == record.losses ? "" : "a bucket has accepted a loss since";
 }
 
 // Returns the undo's own record. Its partitions count only once the table's nodes no longer name them.
@@ -76,12 +88,13 @@ ReplacementState keep_displaced(const State& state, const TableState& table, con
   const model::Properties& options = table.registration.properties;
   note_changed_options(options, undone.record.restored(options), record);
   // Under its options, the reattached partitions expire again.
-  if (!undone.record.changes_options()) {
+  if (!undone.record.changes_options() && !record.is_refill()) {
     for (const auto& [name, partition] : undone.partitions) record.added.push_back(name);
   }
   for (const PartitionState* partition : displaced_partitions(table, undone)) {
     keep_partition(state, table, *partition, keeper, now, plan);
-    if (undone.partitions.contains(partition->name)) record.lake_conflict = kNameWasReused;
+    if (undone.partitions.contains(partition->name) && !record.is_refill())
+      record.lake_conflict = kNameWasReused;
   }
   return keeper;
 }
@@ -100,12 +113,41 @@ std::string why_no_undo(const State& state, const ReplacementState& replacement,
   const model::Replacement& record = replacement.record;
   const TableState* table = state.find_table(record.table);
   if (table == nullptr) return "its table is dropped";
-  if (now >= record.expires) return "its deadline has passed";
+  if (!record.obstacle.empty()) return record.obstacle;
+  if (now >= record.expires && !is_in_use(state, record)) return "its deadline has passed";
   const auto is_lost = [](const auto& kept) { return kept.second.buckets.empty(); };
   if (was_neglected(state, record) || std::ranges::any_of(replacement.partitions, is_lost))
     return "a restore or an older release has run since, which does not keep partitions";
   if (std::string reason = why_partitions_are_not_kept(*table); !reason.empty()) return reason;
+  if (record.is_refill()) {
+    if (std::string reason = why_no_refill(*table); !reason.empty()) return reason;
+    if (std::string reason = why_cut_is_unusable(state, *table, replacement); !reason.empty()) return reason;
+  }
   return is_lake_table(*table) || table->lake ? record.lake_conflict : "";
+}
+
+Result<const ReplacementState*> find_undoable(const State& state, const TableState& table, ReplacementId id,
+                                              Timestamp now) {
+  const auto found = state.replacements.find(id);
+  if (found == state.replacements.end() || found->second.record.table != table.id() ||
+      found->second.record.is_undone)
+    return no_replacement(table.path, id);
+  if (const std::string reason = why_no_undo(state, found->second, now); !reason.empty()) {
+    return make_error(ErrorCode::kInvalidTable, "replacement {} of table {} cannot be undone, because {}", id,
+                      table.path, reason);
+  }
+  STROM_TRY(check_refill_turn(table, id));
+  return &found->second;
+}
+
+void mark_undone(const State& state, ReplacementState replacement, Plan& plan) {
+  if (!std::exchange(replacement.partitions, {}).empty())
+    plan.removals.push_back(
+        Operation::remove_tree(node_paths::replacement(replacement.record.id) + "/partitions"));
+  replacement.record.is_undone = true;
+  replacement.record.obstacle = "it was undone";
+  replacement.record.expires = Timestamp(0);
+  put_replacement(state, std::move(replacement), plan);
 }
 
 std::optional<std::string> undo_risk(const State& state, const ReplacementState& replacement) {
@@ -118,7 +160,9 @@ std::vector<const PartitionState*> displaced_partitions(const TableState& table,
                                                         const ReplacementState& replacement) {
   std::vector<const PartitionState*> displaced;
   for (const auto& [name, partition] : table.partitions) {
-    if (replacement.partitions.contains(name) || contains(replacement.record.added, name))
+    const model::Replacement& record = replacement.record;
+    if (replacement.partitions.contains(name) || contains(record.added, name) ||
+        (record.scope.swaps_partitions && record.scope.covers(table.registration.partition_keys, name)))
       displaced.push_back(&partition);
   }
   return displaced;
@@ -139,7 +183,14 @@ Result<Plan> plan_undo(const State& state, const Settings& settings, const Table
 
   ReplacementState keeper = keep_displaced(state, table, undone, undo, now, plan);
   const auto displaced = keeper.partitions;
+  const bool refills = undone.record.is_refill();
+  const auto refill = refills ? next_refill(state, table, undone.record.scope, &undone.record, keeper.record)
+                              : model::Refill();
   put_replacement(state, std::move(keeper), plan);
+  if (refills) {
+    mark_undone(state, undone, plan);
+    store_refill(state, table, at_step(table, refill, model::Refill::Step::kDecided, now), plan);
+  }
   std::ranges::move(altered.writes, std::back_inserter(plan.writes));
   if (table.lake && undo_risk(state, undone)) {
     const model::LakeTableNode node = lake_node_after_loss(table);
@@ -148,7 +199,11 @@ Result<Plan> plan_undo(const State& state, const Settings& settings, const Table
   }
   std::set<std::string> names;
   for (const auto& [name, partition] : attached.partitions) names.insert(name);
-  note_reused_names(state, table.id(), names, undo.id, plan);
+  if (refills) {
+    note_replaced_scope(state, table, undone.record.scope, plan);
+  } else {
+    note_reused_names(state, table.id(), names, undo.id, plan);
+  }
   for (const auto& [name, partition] : displaced) {
     if (!names.contains(name))
       plan.writes.push_back(Operation::remove_tree(node_paths::partition(table.path, name)));
@@ -166,6 +221,7 @@ Result<Plan> plan_undo(const State& state, const Settings& settings, const Table
     }
   });
   announce(state, std::move(news), plan);
+  if (refills) return plan;
   // An empty record is none, so its other nodes can go in several steps.
   plan.writes.push_back(Operation::put(node_paths::replacement(undo.id), {}));
   plan.removals.push_back(Operation::remove_tree(node_paths::replacement(undo.id)));

@@ -64,6 +64,7 @@ constexpr ApiRoute kApiRoutes[] = {
     {"GET", "/api/v1/tables/{database}/{table}/scan", kReadTable, scan_rows},
     {"GET", "/api/v1/tables/{database}/{table}/lookup", kReadTable, lookup_rows},
     {"GET", "/api/v1/tables/{database}/{table}/options", kDescribeTable, list_table_options},
+    {"GET", "/api/v1/tables/{database}/{table}/replacements", kDescribeTable, list_replacements},
     {"GET", "/api/v1/views", kLogin, list_views},
     {"GET", "/api/v1/dropped-tables", kLogin, list_dropped_tables},
     {"GET", "/api/v1/users", kDescribeCluster, list_users},
@@ -97,6 +98,7 @@ constexpr ApiRoute kSlowApiRoutes[] = {
     {"POST", "/api/v1/tables/{database}/{table}/partitions", kWriteTable, create_partition},
     {"DELETE", "/api/v1/tables/{database}/{table}/partitions/{partition}", kWriteTable, drop_partition, false,
      true},
+    {"POST", "/api/v1/tables/{database}/{table}/undo", kReadTable, undo_replacement},
     {"POST", "/api/v1/tables/{database}/{table}/sync", kWriteTable, start_sync}};
 
 // These may each run a child process, so fewer of them run at once.

@@ -92,6 +92,9 @@ ApiTask drop_table(ApiCall& call);
 ApiTask list_dropped_tables(ApiCall& call);
 ApiTask undrop_table(ApiCall& call);
 ApiTask purge_table(ApiCall& call);
+// replacements.cc
+ApiTask list_replacements(ApiCall& call);
+ApiTask undo_replacement(ApiCall& call);
 // buckets.cc
 ApiTask list_buckets(ApiCall& call);
 // storage.cc

@@ -43,7 +43,7 @@ class RowAssembly {
       std::vector<std::string> names;
       names.reserve(change_.evolution.add.size());
       for (const model::AddColumn& added : change_.evolution.add) names.push_back(added.column.name);
-      STROM_TRY(check_new_columns(columns_, names));
+      STROM_TRY(model::check_new_columns(columns_.schema(), names));
       kind = Change::Kind::kEvolve;
     }
     if (change_.bytes > kMaxRecordBytes)
@@ -97,7 +97,7 @@ class RowAssembly {
     if (mode_ == Mode::kAppend || !column.nullable ||
         (mode_ != Mode::kDebezium && field.value.is<std::string>()))
       return false;
-    const std::optional<DataType> type = rescaled_type(*field.type, column);
+    const std::optional<DataType> type = model::rescaled_type(*field.type, column);
     if (type) change_.rescaled.push_back({field.name, *type});
     return type.has_value();
   }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "format/row/value.h"
+#include "model/column_fit.h"
 #include "model/schema.h"
 
 namespace strom::ingest::topic {
@@ -16,7 +17,7 @@ inline constexpr ErrorCode kBadRecord = ErrorCode::kCorruptRecord;
 // The table stops until a user acts. Errors with any other code are retried.
 inline constexpr ErrorCode kTableStops = ErrorCode::kInvalidTable;
 
-inline constexpr size_t kMaxColumns = 1000;
+inline constexpr size_t kMaxColumns = model::kMaxEvolvedColumns;
 inline constexpr size_t kMaxColumnNameBytes = 255;
 inline constexpr size_t kMaxFlattenedDepth = 8;  // Deeper records become JSON.
 inline constexpr size_t kMaxValueDepth = 100;

@@ -15,8 +15,6 @@ namespace {
 // The copies have the last source ID of the pipeline.
 constexpr int32_t kRescalingSource = model::kSourceIdsPerPipeline - 1;
 
-std::string successor_of(const std::string& column) { return column + "__rescaled"; }
-
 struct ColumnCopy {
   size_t from = 0;
   size_t to = 0;
@@ -59,7 +57,7 @@ Task<Status> Sink::rescale(model::Column column) {
                          "column '{}' must become {}, but this table's rows cannot be rewritten; rename it",
                          column.name, column.type);
   }
-  const std::string successor = successor_of(column.name);
+  const std::string successor = model::successor_of(column.name);
   model::ColumnChanges changes;
   if (const auto left = columns_.find(successor);
       left && fit_of(column.type, columns_[*left].type) != Fit::kSame)
@@ -76,11 +74,10 @@ Task<Status> Sink::rescale(model::Column column) {
 // One ALTER TABLE cannot use a name twice, so the checkpoint names the column until both are done.
 Task<Status> Sink::swap_rescaled() {
   const std::string name = state_.rescaled_column;
-  std::string aside = name + "__old";
-  for (int number = 2; columns_.find(aside); ++number) aside = fmt::format("{}__old{}", name, number);
-  const std::vector<model::RenameColumn> steps{{name, aside}, {successor_of(name), name}};
+  const std::string aside = model::replaced_name(columns_.schema(), name);
+  const std::vector<model::RenameColumn> steps{{name, aside}, {model::successor_of(name), name}};
   for (const model::RenameColumn& step : steps) {
-    if (columns_.find(successor_of(name)) && columns_.find(step.from))
+    if (columns_.find(model::successor_of(name)) && columns_.find(step.from))
       STROM_CO_TRY(co_await alter({.rename = {step}}));
   }
   co_await move_indexes_to_successors(worker_, rows_->table(), std::vector<int32_t>());

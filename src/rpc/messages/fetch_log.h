@@ -55,6 +55,7 @@ struct FetchLogRequest {
   model::Incarnation follower_incarnation = model::kNoIncarnation;
   bool read_through = false;  // the client does not download remote segments
   Session session = {};
+  bool reads_kept = false;  // It may start before the offset to which a refill has truncated a log.
 
   // Malformed, or a required field missing: kUnknownServerError.
   static Result<FetchLogRequest> decode(const Slice& body);

@@ -137,6 +137,9 @@ FetchLogRequest read_request(const Slice& body) {
       case tag(1010, kVarint):
         request.read_through = reader.get_uint64() != 0;
         break;
+      case tag(1011, kVarint):
+        request.reads_kept = reader.get_uint64() != 0;
+        break;
       case tag(1020, kVarint):
         request.session.id = reader.get_int64();
         break;
@@ -193,6 +196,7 @@ static void write_fields(Sink& sink, const FetchLogRequest& request) {
   if (request.follower_incarnation != model::kNoIncarnation)
     wire::put(sink, 1001, request.follower_incarnation);
   if (request.read_through) wire::put(sink, 1010, request.read_through);
+  if (request.reads_kept) wire::put(sink, 1011, request.reads_kept);
   if (request.session.id != 0) wire::put(sink, 1020, request.session.id);
   if (request.session.epoch != 0) wire::put(sink, 1021, request.session.epoch);
   if (request.session.is_incremental) wire::put(sink, 1022, request.session.is_incremental);

@@ -3,6 +3,7 @@
 #include "scan/history/lake_alone.h"
 #include "scan/history/log_range.h"
 #include "scan/history/rows_as_of.h"
+#include "scan/refill_view.h"
 
 namespace strom::scan {
 
@@ -50,7 +51,8 @@ bool reads_history(const ScanRequest& request) {
   if (request.as_of_ms || reads_lake_alone(request)) return true;
   // The range only prunes, so the other planner is correct too.
   return request.timestamps != TimeRange() && reads_records(request) && !request.resumable &&
-         request.from.kind == PositionKind::kEarliest && !shadows_system_column(request.table);
+         !request.table.refill.is_active() && request.from.kind == PositionKind::kEarliest &&
+         !shadows_system_column(request.table);
 }
 
 Result<std::shared_ptr<ScanPlan>> plan_history(const ScanParts& parts) {
@@ -58,7 +60,12 @@ Result<std::shared_ptr<ScanPlan>> plan_history(const ScanParts& parts) {
   if (const std::string_view conflict = history_conflict(request, parts.source()); !conflict.empty())
     return make_error(ErrorCode::kInvalidConfig, "cannot read {}: {}", request.table.path, conflict);
   if (reads_lake_alone(request)) return plan_lake_alone(parts);
-  return reads_records(request) ? plan_log_range(parts) : plan_rows_as_of(parts);
+  STROM_TRY(await_readable_refill(parts));
+  STROM_TRY(check_time_is_outside_refills(parts));
+  auto plan = STROM_TRY(reads_records(request) ? plan_log_range(parts) : plan_rows_as_of(parts));
+  // Its buckets may have been listed more than once.
+  if (request.as_of_ms) STROM_TRY(check_not_refilled(parts, {}));
+  return plan;
 }
 
 }  // namespace strom::scan

@@ -10,6 +10,7 @@ namespace strom::scan {
 
 bool Selection::wants_partition(const std::string& name) const {
   const model::TableInfo& table = request_.table;
+  if (skips_refilled_ && table.refill.scope.covers(table.partition_keys, name)) return false;
   if (!table.is_partitioned()) return true;
   const auto resolved = model::ResolvedPartition::from_name(table.partition_keys, name);
   return resolved.ok() && resolved->matches(request_.partitions) &&

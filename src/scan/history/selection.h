@@ -22,6 +22,8 @@ class Selection {
   // The request outlives the selection.
   explicit Selection(const ScanRequest& request) : request_(request) {}
 
+  // The partitions in the scope of the table's refill are then not wanted.
+  void skip_refilled() { skips_refilled_ = true; }
   bool wants_partition(const std::string& name) const;
   // `count` is the bucket count of the partition, or 0 for that of the table.
   bool wants_bucket(int32_t bucket, int32_t count);
@@ -30,6 +32,7 @@ class Selection {
 
  private:
   const ScanRequest& request_;
+  bool skips_refilled_ = false;
   std::map<int32_t, std::optional<std::set<int32_t>>> candidates_;  // by bucket count
 };
 

@@ -39,6 +39,12 @@ void add_audit_drop_options(auth::AuditFields& fields, const Request& request) {
     fields.emplace_back("replacement", std::to_string(request.id()));
     if (request.accept_loss()) fields.emplace_back("accept_loss", "true");
   }
+  if constexpr (std::is_same_v<Request, proto::RefillRequest>) {
+    fields.emplace_back("statement", request.with_rows() ? "overwrite" : "truncate");
+    if (request.has_id()) fields.emplace_back("replacement", std::to_string(request.id()));
+    add_audit_list(fields, "partition", request.scope(),
+                   [](const auto& entry) { return entry.key() + "=" + entry.value(); });
+  }
   if constexpr (std::is_same_v<Request, proto::PurgeTableRequest>) {
     if (request.has_table_id()) fields.emplace_back("table_id", std::to_string(request.table_id()));
     if (request.has_protect_ms()) fields.emplace_back("protect_ms", std::to_string(request.protect_ms()));
@@ -99,8 +105,12 @@ void add_audit_subject(auth::AuditFields& fields, const Slice& body) {
 }  // namespace
 
 // The handlers of ACL, user and pipeline changes, whose operation is ALL, write their own events.
-bool is_audited(const rpc::ApiRow& row) {
+bool is_audited(const rpc::ApiRow& row, const Slice& body) {
   using enum rpc::Operation;
+  if (row.key == rpc::ApiKey::kRefill) {
+    const auto request = rpc::parse_message<proto::RefillRequest>(body);
+    return request.ok() && request->action() == proto::RefillRequest::DECIDE;
+  }
   const auto [operation, resource] = row.permission;
   if (row.kind != rpc::ApiKind::kAdmin || row.key == rpc::ApiKey::kListStatements) return false;
   return operation == kCreate || operation == kDrop || operation == kAlter ||
@@ -123,6 +133,7 @@ auth::AuditFields audit_fields(rpc::ApiKey api, const Slice& body) {
       {kPurgeTable, add_audit_subject<proto::PurgeTableRequest>},
       {kUndoReplacement, add_audit_subject<proto::UndoReplacementRequest>},
       {kPurgeReplacements, add_audit_subject<proto::PurgeReplacementsRequest>},
+      {kRefill, add_audit_subject<proto::RefillRequest>},
       {kCreateView, add_audit_subject<proto::CreateViewRequest>},
       {kDropView, add_audit_subject<proto::DropViewRequest>},
       {kCreatePartition, add_audit_subject<proto::CreatePartitionRequest>},

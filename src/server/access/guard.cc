@@ -51,7 +51,8 @@ class RequestGuard {
                             rpc::RequestContext&& context, Slice&& body) {
     if (is_allowed_data_request(row, context, body)) return handler(std::move(context), std::move(body));
     GuardedCall call{services_, tables_, row, handler, std::move(context), std::move(body)};
-    if (!access_.config().audit || !is_audited(row) || call.context.connection->peer == kKafkaClientPeer)
+    if (!access_.config().audit || !is_audited(row, call.body) ||
+        call.context.connection->peer == kKafkaClientPeer)
       return authorize(std::move(call));
     auth::AuditFields fields = audit_fields(row.key, call.body);
     auto connection = call.context.connection;

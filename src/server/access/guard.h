@@ -97,7 +97,7 @@ void add_transaction_rules(AccessRules& rules);
 void add_dropped_rules(AccessRules& rules);
 
 // Whether requests of this API are written to the audit log, and the fields that say what one is about.
-bool is_audited(const rpc::ApiRow& row);
+bool is_audited(const rpc::ApiRow& row, const Slice& body);
 auth::AuditFields audit_fields(rpc::ApiKey api, const Slice& body);
 
 // Removes the entries of a repeated field of a message.

@@ -61,6 +61,14 @@ Task<rpc::Response> guard_list_replacements(GuardedCall call) {
   co_return rpc::reply(response);
 }
 
+// Emptying a log table is like dropping it, and the deletes of a whole primary-key table reveal its keys.
+std::vector<auth::Operation> rights_for_removal(const Home& home, bool has_primary_key, bool is_whole_table) {
+  using enum auth::Operation;
+  if (is_whole_table) return has_primary_key ? std::vector{kWrite, kRead} : std::vector{kDrop};
+  return home.options->current().get(option::kRemovalNeedsDrop) ? std::vector{kWrite, kDrop}
+                                                                : std::vector{kWrite};
+}
+
 // Returns the rights of the statement that made the record. An undo's record has the kind of the undone one,
 // which a repeated request no longer finds.
 Task<Result<std::vector<auth::Operation>>> rights_for_undo(Home& home, model::TablePath path,
@@ -73,8 +81,10 @@ Task<Result<std::vector<auth::Operation>>> rights_for_undo(Home& home, model::Ta
     const model::Replacement& record = replacement.record;
     if (record.path != path || (record.id != id && record.undoes != id)) continue;
     if (record.kind == model::Replacement::Kind::kAlter) co_return std::vector{kAlter};
-    if (!home.options->current().get(option::kRemovalNeedsDrop)) co_return std::vector{kWrite};
-    co_return std::vector{kWrite, kDrop};
+    auto rights = rights_for_removal(home, record.has_primary_key,
+                                     record.is_refill() && record.scope.partitions.entries.empty());
+    if (record.kind == model::Replacement::Kind::kOverwrite) rights.push_back(kWrite);
+    co_return rights;
   }
   // The request must not go on, because the record may be made meanwhile.
   co_return coordinator::no_replacement(path, id);
@@ -92,6 +102,29 @@ Task<rpc::Response> guard_undo(GuardedCall call) {
   co_return co_await call.pass();
 }
 
+Task<Result<std::vector<auth::Operation>>> rights_for_refill(Home& home, proto::RefillRequest request) {
+  const auto active = home.coordinator;
+  if (active == nullptr) co_return no_coordinator();
+  STROM_CO_TRY(co_await active->until_leads());
+  // No table ever takes the ID of another, and the handler refuses one that is not the path's.
+  const coordinator::TableState* table = active->state().find_table(model::TableId(request.table_id()));
+  const bool is_named = table != nullptr && table->path == table_path(request.table_path());
+  auto rights =
+      rights_for_removal(home, is_named && table->schema.has_primary_key(), request.scope().empty());
+  if (request.with_rows()) rights.push_back(auth::Operation::kWrite);
+  co_return rights;
+}
+
+Task<rpc::Response> guard_refill(GuardedCall call) {
+  const auto request = STROM_CO_TRY(rpc::parse_message<proto::RefillRequest>(call.body));
+  const Resource table = Resource::table(table_path(request.table_path()));
+  STROM_CO_TRY(call.require(table, auth::Operation::kDescribe));
+  const auto find = [request](Home& home) { return rights_for_refill(home, request); };
+  for (const auth::Operation needed : STROM_CO_TRY(co_await call.services.home(find)))
+    STROM_CO_TRY(call.require(table, needed));
+  co_return co_await call.pass();
+}
+
 Task<rpc::Response> guard_purge_replacements(GuardedCall call) {
   const auto request = STROM_CO_TRY(rpc::parse_message<proto::PurgeReplacementsRequest>(call.body));
   STROM_CO_TRY(call.require(Resource::table(table_path(request.table_path()))));
@@ -106,6 +139,7 @@ void add_dropped_rules(AccessRules& rules) {
   rules[kUndropTable] = guard_undrop;
   rules[kPurgeTable] = guard_purge;
   rules[kListReplacements] = guard_list_replacements;
+  rules[kRefill] = guard_refill;
   rules[kUndoReplacement] = guard_undo;
   rules[kPurgeReplacements] = guard_purge_replacements;
 }

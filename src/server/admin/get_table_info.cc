@@ -41,6 +41,7 @@ async::Task<Result<proto::GetTableInfoResponse>> get(Services& services, proto::
   if (table->is_rescaled()) response.set_bucket_count_epoch(table->bucket_count_epoch);
   if (table->enforces_ttl) response.set_enforces_ttl(true);
   if (table->purged != model::kNoTimestamp) response.set_purged(table->purged.value);
+  if (table->refill.count > 0) response.set_refill(table->refill.to_json());
   const ReportedRoots roots = STROM_CO_TRY(co_await reported_roots(services));
   response.set_remote_data_dir(roots.root(table->remote_data_dir));
   co_return response;

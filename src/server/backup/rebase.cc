@@ -104,6 +104,13 @@ Result<std::string> TableRebase::registration(std::string_view text) const {
   auto table = STROM_TRY(model::TableRegistration::parse_json(text));
   table.table_id = target_.id;
   table.remote_data_dir = target_.root;
+  if (table.refill.is_active()) {
+    return make_error(ErrorCode::kInvalidTable,
+                      "the copy has table {} in the middle of an overwrite; restore it from another copy",
+                      path_);
+  }
+  table.refill.held_since.reset();
+  table.refill.held_snapshot.reset();
   if (table.properties.contains(model::kKafkaTopicKey) && target_.path.table != path_.table)
     table.properties.set(model::kKafkaTopicKey, target_.path.table);
   model::erase_options(table.properties, model::Restored::kNever);

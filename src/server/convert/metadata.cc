@@ -17,6 +17,7 @@ void write(const model::TableInfo& table, proto::PbTableMetadata& message) {
   if (table.is_rescaled()) message.set_bucket_count_epoch(table.bucket_count_epoch);
   if (table.enforces_ttl) message.set_enforces_ttl(true);
   if (table.purged != model::kNoTimestamp) message.set_purged(table.purged.value);
+  if (table.refill.count > 0) message.set_refill(table.refill.to_json());
 }
 
 void write(model::TableId table, std::string_view name, model::PartitionId id,
@@ -46,6 +47,7 @@ Result<model::TableInfo> table_info(const proto::PbTableMetadata& message) {
   registration.bucket_count_epoch = message.bucket_count_epoch();
   registration.enforces_ttl = message.enforces_ttl();
   registration.purged = model::Timestamp(message.purged());
+  registration.refill = STROM_TRY(model::Refill::parse_json(message.refill()));
   return model::make_table_info(table_path(message.table_path()), registration,
                                 {model::SchemaId(message.schema_id()), std::move(descriptor.schema)});
 }

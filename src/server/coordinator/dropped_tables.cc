@@ -146,7 +146,9 @@ Task<Result<DroppedTables::Entries>> DroppedTables::drop_database(std::string na
   if (cascade && coordinator_.check(event).ok()) {
     std::vector<TablePath> paths;
     for (const auto& [path, table] : coordinator_.state().tables) {
-      if (path.database == name && (one_by_one || leaves_lake_table(table))) paths.push_back(path);
+      if (path.database == name && !model::successor_number(path.table) &&
+          (one_by_one || leaves_lake_table(table)))
+        paths.push_back(path);
     }
     request.ignore_if_missing = true;
     const auto drop = [&](TablePath path) { return drop_table(std::move(path), request); };

@@ -21,6 +21,13 @@ Task<Result<proto::ListReplacementsResponse>> list_replacements(Services& servic
                                                                 proto::ListReplacementsRequest request) {
   const auto path = request.has_table_path() ? std::optional(table_path(request.table_path())) : std::nullopt;
   if (path) STROM_CO_TRY(path->validate());
+  if (path && request.has_cut_of()) {
+    const auto read = [path = *path, id = model::ReplacementId(request.cut_of())](
+                          Replacements& replacements) { return replacements.cut_of(path, id); };
+    proto::ListReplacementsResponse response;
+    response.set_cut(STROM_CO_TRY(co_await on_replacements(services, read)));
+    co_return response;
+  }
   const auto list = [path](Replacements& replacements) { return replacements.list(path); };
   co_return response_with<proto::ListReplacementsResponse>(
       STROM_CO_TRY(co_await on_replacements(services, list)));
@@ -55,7 +62,8 @@ Task<Status> release_at_home(Home& home, model::TablePath path, std::optional<st
   if (active == nullptr) co_return why_no_coordinator(home.metastore);
   STROM_CO_TRY(co_await active->until_leads());
   const coordinator::TableState* table = active->state().find_table(path);
-  if (table == nullptr || !table->is_partitioned()) co_return Status();
+  if (table == nullptr || (!table->is_partitioned() && table->registration.refill.count == 0))
+    co_return Status();
   co_return co_await active->submit(
       coordinator::ReleaseReplacements{table->id(), std::nullopt, std::move(partition)});
 }

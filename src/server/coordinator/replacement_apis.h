@@ -10,7 +10,7 @@ namespace strom::server {
 
 void serve_replacements(rpc::Dispatcher& dispatcher, Services& services);
 
-// Deletes the kept partitions of the table that has this name, or only those of one partition name, so that
+// Deletes the kept rows of the table that has this name, or only those of one partition name, so that
 // no undo returns rows that were erased.
 async::Task<Status> release_kept_rows(Services& services, model::TablePath path,
                                       std::optional<std::string> partition);

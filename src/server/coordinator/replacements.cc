@@ -5,6 +5,7 @@
 
 #include "coordinator/auto_partition.h"
 #include "coordinator/replace/plan.h"
+#include "coordinator/replace/refill.h"
 #include "server/convert/names.h"
 
 namespace strom::server {
@@ -18,6 +19,7 @@ namespace {
 
 constexpr Millis kLongestReleasePause = std::chrono::seconds(10);  // The wall clock may jump.
 constexpr Millis kReleaseRetryPause = std::chrono::seconds(1);
+constexpr size_t kRememberedRefills = 256;
 
 void add_kept_partition(const coordinator::PartitionState& partition, proto::PbReplacement& message) {
   proto::PbKeptPartition& kept = *message.add_partitions();
@@ -40,10 +42,10 @@ bool Replacements::wants_undo(Mode mode) const {
          (mode == Mode::kUnspecified && coordinator_.settings().options.get(option::kDropKeepAll));
 }
 
-coordinator::KeepReplaced Replacements::begin_keeping() {
+coordinator::KeepReplaced Replacements::begin_keeping(std::optional<ReplacementId> id) {
   next_id_ = std::max(next_id_, coordinator_.state().next_replacement_id);
   const model::Timestamp now = home_.now();
-  return {ReplacementId(next_id_++),
+  return {id ? *id : ReplacementId(next_id_++),
           {.dropped = now, .expires = now + drop_keep_time(coordinator_.settings().options).count()}};
 }
 
@@ -65,6 +67,16 @@ proto::PbReplacement Replacements::describe(const ReplacementState& replacement)
   if (record.local_bytes >= 0) message.set_local_bytes(record.local_bytes);
   for (const auto& [name, partition] : replacement.partitions) add_kept_partition(partition, message);
   for (const std::string& name : record.added) message.add_added_partitions(name);
+  if (record.is_refill()) {
+    for (const auto& [key, value] : record.scope.partitions.entries) {
+      proto::PbKeyValue& entry = *message.add_scope();
+      entry.set_key(key);
+      entry.set_value(value);
+    }
+    message.set_swaps_partitions(record.scope.swaps_partitions);
+    message.set_is_running(coordinator::is_in_use(coordinator_.state(), record));
+    if (record.filled != model::kNoTimestamp) message.set_filled_ms(record.filled.value);
+  }
   const std::string obstacle = coordinator::why_no_undo(coordinator_.state(), replacement, home_.now());
   if (obstacle.empty()) {
     message.set_incomplete(coordinator::undo_risk(coordinator_.state(), replacement).has_value());
@@ -72,6 +84,28 @@ proto::PbReplacement Replacements::describe(const ReplacementState& replacement)
     message.set_obstacle(obstacle);
   }
   return message;
+}
+
+Task<void> Replacements::measure_log(model::TableId table, coordinator::KeepReplaced& keep) {
+  const coordinator::TableState* found = coordinator_.state().find_table(table);
+  if (found == nullptr || found->is_partitioned() || found->schema.has_primary_key()) co_return;
+  DropPreparation preparation = prepare(table, {});
+  co_await preparation.measure(keep.how);
+}
+
+Replacements::Removed Replacements::find(ReplacementId id) const {
+  const auto& records = coordinator_.state().replacements;
+  if (const auto found = records.find(id); found != records.end()) return describe(found->second);
+  return ended_refills_.contains(id) ? Removed(ended_refills_.at(id)) : std::nullopt;
+}
+
+Task<Result<std::string>> Replacements::cut_of(TablePath path, ReplacementId id) {
+  STROM_CO_TRY(co_await coordinator_.until_leads());
+  const auto found = coordinator_.state().replacements.find(id);
+  if (found == coordinator_.state().replacements.end() || found->second.record.path != path ||
+      !found->second.cut)
+    co_return coordinator::no_replacement(path, id);
+  co_return found->second.cut->to_json();
 }
 
 proto::PbReplacement Replacements::describe_removal(const coordinator::TableState& table,
@@ -107,6 +141,8 @@ Replacements::Removed Replacements::complete_removal(proto::PbReplacement remova
 Task<Result<Replacements::Removed>> Replacements::alter(coordinator::AlterTable event, Mode mode,
                                                         Submit submit) {
   STROM_CO_TRY(co_await coordinator_.until_leads());
+  const coordinator::Event alteration = event;
+  STROM_CO_TRY(co_await coordinator_.await_refill(alteration));
   const coordinator::TableState* table = coordinator_.state().find_table(event.path);
   std::vector<std::string> expiring;
   if (table != nullptr && wants_undo(mode) && event.mirror == 0 && coordinator_.check(event).ok()) {
@@ -140,6 +176,7 @@ Task<Result<Replacements::Listed>> Replacements::list(std::optional<TablePath> p
     co_return make_error(ErrorCode::kTableNotExist, "table {} does not exist", *path);
   Listed listed;
   for (const auto& [id, replacement] : std::views::reverse(state.replacements)) {
+    if (replacement.record.is_undone) continue;
     if (table == nullptr || replacement.record.table == table->id()) listed.push_back(describe(replacement));
   }
   co_return listed;
@@ -150,7 +187,9 @@ Task<Result<Replacements::Listed>> Replacements::release(coordinator::ReleaseRep
   STROM_CO_TRY(co_await coordinator_.until_leads());
   Listed released;
   for (const auto& [id, replacement] : std::views::reverse(coordinator_.state().replacements)) {
-    if (coordinator::is_released_by(replacement, event)) released.push_back(describe(replacement));
+    if (!replacement.record.is_undone &&
+        coordinator::is_released_by(coordinator_.state(), replacement, event))
+      released.push_back(describe(replacement));
   }
   // Even without a record, the event orders the release after a drop that is being committed.
   STROM_CO_TRY(co_await coordinator_.submit(std::move(event), std::move(client)));
@@ -160,6 +199,12 @@ Task<Result<Replacements::Listed>> Replacements::release(coordinator::ReleaseRep
 Task<Result<Replacements::Listed>> Replacements::purge(TablePath path, std::optional<ReplacementId> id,
                                                        std::string client) {
   STROM_CO_TRY(co_await coordinator_.until_leads());
+  if (const coordinator::TableState* table = coordinator_.state().find_table(path);
+      table != nullptr && !id && table->registration.refill.step == model::Refill::Step::kLost) {
+    const coordinator::AdvanceRefill accept{table->id(), table->registration.refill.id,
+                                            coordinator::AdvanceRefill::Kind::kAccept};
+    STROM_CO_TRY(co_await coordinator_.submit(accept, client));
+  }
   std::set<model::TableId> tables;
   for (const auto& [number, replacement] : coordinator_.state().replacements) {
     if (replacement.record.path == path) tables.insert(replacement.record.table);
@@ -179,10 +224,14 @@ Task<void> Replacements::keep_releasing() {
     std::vector<coordinator::ReleaseReplacements> due;
     Millis pause = kLongestReleasePause;
     for (const auto& [id, replacement] : state.replacements) {
-      if (coordinator::is_overdue(state, replacement, home_.now()))
+      if (coordinator::is_overdue(state, replacement, home_.now())) {
         due.push_back({replacement.record.table, id});
-      pause = std::min(pause, Millis(replacement.record.expires - home_.now()));
+        if (replacement.record.is_refill()) ended_refills_[id] = describe(replacement);
+      }
+      if (!coordinator::is_in_use(state, replacement.record))
+        pause = std::min(pause, Millis(replacement.record.expires - home_.now()));
     }
+    while (ended_refills_.size() > kRememberedRefills) ended_refills_.erase(ended_refills_.begin());
     if (due.empty()) {
       co_await coordinator_.changed().wait(state.replacements.empty() ? scope_.until_stopped()
                                                                       : scope_.deadline_after(pause));

@@ -51,11 +51,19 @@ class Replacements {
   // Does the same for an existing table, or only for its kept partitions of one name.
   async::Task<Result<Listed>> release(coordinator::ReleaseReplacements event, std::string client);
 
+  // Returns the document of the cut, which a reader of the table's lake needs during an undo.
+  async::Task<Result<std::string>> cut_of(model::TablePath path, model::ReplacementId id);
+
+  // Sets the deadline from strom.drop.keep-time. Without `id`, it takes the next one.
+  coordinator::KeepReplaced begin_keeping(std::optional<model::ReplacementId> id = std::nullopt);
+  // Notes how much disk an unpartitioned log takes, whose rows a refill is about to replace.
+  async::Task<void> measure_log(model::TableId table, coordinator::KeepReplaced& keep);
+  // It also knows the last few refills whose records have reached their deadline.
+  Removed find(model::ReplacementId id) const;
+
  private:
   // replacements.cc
   bool wants_undo(Mode mode) const;
-  // Takes an ID, and sets the deadline from strom.drop.keep-time.
-  coordinator::KeepReplaced begin_keeping();
   proto::PbReplacement describe(const coordinator::ReplacementState& replacement) const;
   // Describes a removal before it happens, with the obstacle if it will not be kept.
   proto::PbReplacement describe_removal(const coordinator::TableState& table, model::Replacement::Kind kind,
@@ -70,6 +78,8 @@ class Replacements {
                                   DropPreparation& preparation);
   // undo.cc
   enum class Tiering : uint8_t { kRequired, kSkipped };
+  async::Task<Result<proto::UndoReplacementResponse>> undo_refill(coordinator::DecideRefill event,
+                                                                  std::string client);
   async::Task<Status> submit_undo(coordinator::Undo undo, Tiering tiering, std::string client);
   // `back` reverses the undo that has attached these partitions.
   async::Task<Result<proto::UndoReplacementResponse>> await_undo(model::TableId id, coordinator::Undo back,
@@ -83,6 +93,7 @@ class Replacements {
   coordinator::Lake& lake_;
   const ServerChannels channels_;
   int64_t next_id_ = 0;  // Statements that are still being prepared have the IDs before it.
+  std::map<model::ReplacementId, proto::PbReplacement> ended_refills_;
   async::TaskScope scope_;
 };
 

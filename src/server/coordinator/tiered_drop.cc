@@ -70,6 +70,8 @@ Task<Status> Replacements::tier_to_end(model::TablePath path, model::PartitionId
 Task<Result<Replacements::PartitionDrop>> Replacements::drop_partition(coordinator::DropPartition event,
                                                                        Mode mode, std::string client) {
   STROM_CO_TRY(co_await coordinator_.until_leads());
+  const coordinator::Event drop = event;
+  STROM_CO_TRY(co_await coordinator_.await_refill(drop));
   const coordinator::TableState* table = coordinator_.state().find_table(event.path);
   const std::string name = dropped_partition_name(table, event);
   const coordinator::ReleaseReplacements purge{name.empty() ? model::TableId(-1) : table->id(), std::nullopt,

@@ -49,7 +49,8 @@ Task<Status> Replacements::submit_undo(coordinator::Undo undo, Tiering tiering, 
   DropPreparation preparation = prepare(record.table, displaced);
   Status done;
   // Queries would otherwise read outdated rows of the displaced partitions from the lake.
-  if (coordinator::is_lake_table(table) && record.has_primary_key && tiering == Tiering::kRequired) {
+  if (coordinator::is_lake_table(table) && record.has_primary_key && !record.is_refill() &&
+      tiering == Tiering::kRequired) {
     for (const model::PartitionId partition : displaced) {
       if (done.ok()) done = co_await tier_to_end(record.path, partition, preparation);
     }
@@ -61,14 +62,36 @@ Task<Status> Replacements::submit_undo(coordinator::Undo undo, Tiering tiering, 
   co_return done;
 }
 
+// The client then waits for the refill.
+Task<Result<proto::UndoReplacementResponse>> Replacements::undo_refill(coordinator::DecideRefill event,
+                                                                       std::string client) {
+  const ReplacementId id = event.keep.id;
+  co_await measure_log(event.table, event.keep);
+  STROM_CO_TRY(co_await coordinator_.submit(std::move(event), std::move(client)));
+  proto::UndoReplacementResponse response;
+  if (Removed own = find(id)) *response.mutable_undo() = *std::move(own);
+  co_return response;
+}
+
 Task<Result<proto::UndoReplacementResponse>> Replacements::undo(model::TablePath path, ReplacementId id,
                                                                 bool accept_loss, std::string client) {
   STROM_CO_TRY(co_await coordinator_.until_leads());
   const coordinator::State& state = coordinator_.state();
+  // Queries wait until a worker has restored the lake.
   const coordinator::TableState* table = state.find_table(path);
+  if (const ReplacementState* found = find_replacement(state, id);
+      table != nullptr && found != nullptr && found->record.is_refill() &&
+      !table->registration.refill.is_active() && coordinator::is_lake_table(*table)) {
+    STROM_CO_TRY(co_await lake_.check_removal(path, table->id(), table->schema_id));
+    table = state.find_table(path);
+  }
   if (table == nullptr) co_return make_error(ErrorCode::kTableNotExist, "table {} does not exist", path);
   const ReplacementState* undone = find_replacement(state, id);
-  if (undone == nullptr || undone->record.table != table->id()) {
+  if (undone == nullptr || undone->record.table != table->id() || undone->record.is_undone) {
+    // An undo that cancels a refill before its cut has no record.
+    if (const model::Refill& refill = table->registration.refill;
+        refill.undoes == id && refill.cancels && !refill.is_active())
+      co_return proto::UndoReplacementResponse();
     // The request is a repetition only while that undo is the table's latest change.
     auto earlier = state.replacements.end();
     for (auto at = state.replacements.begin(); at != state.replacements.end(); ++at) {
@@ -82,6 +105,10 @@ Task<Result<proto::UndoReplacementResponse>> Replacements::undo(model::TablePath
     co_return repeated;
   }
   const model::TableId table_id = table->id();
+  if (undone->record.is_refill() && !undone->record.scope.swaps_partitions)
+    co_return co_await undo_refill(
+        {.table = table_id, .schema = table->schema_id, .keep = begin_keeping(), .undoes = id},
+        std::move(client));
   const bool is_risky = coordinator::undo_risk(state, *undone).has_value();
   std::set<model::PartitionId> partitions;
   for (const auto& [name, partition] : undone->partitions)
@@ -140,9 +167,10 @@ Task<Error> Replacements::roll_back(coordinator::Undo back, model::TableBucket l
   const model::PhysicalTablePath path = coordinator_.state().find_bucket(lost).value().path();
   back.keep.id = begin_keeping().id;
   back.accept_loss = true;  // The partitions that return were serving a moment ago.
-  const bool has_record = find_replacement(coordinator_.state(), back.id) != nullptr;
-  const bool is_kept_again =
-      has_record && (co_await submit_undo(back, Tiering::kSkipped, std::move(client))).ok();
+  // The cancellation of a refill would keep no partition.
+  const ReplacementState* own = find_replacement(coordinator_.state(), back.id);
+  const bool is_kept_again = own != nullptr && !own->record.is_refill() &&
+                             (co_await submit_undo(back, Tiering::kSkipped, std::move(client))).ok();
   co_return make_error(
       ErrorCode::kIneligibleReplica, "no replica has all acknowledged rows of bucket {} of {}{}", lost.bucket,
       path,

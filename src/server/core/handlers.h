@@ -106,5 +106,6 @@ void serve_lake_status(rpc::Dispatcher& dispatcher, Services& services);
 void serve_tablet_apis(rpc::Dispatcher& dispatcher, Services& services);
 void serve_admin_apis(rpc::Dispatcher& dispatcher, Services& services);
 void serve_coordinator_apis(rpc::Dispatcher& dispatcher, Services& services);
+void serve_refills(rpc::Dispatcher& dispatcher, Services& services);
 
 }  // namespace strom::server

@@ -41,6 +41,8 @@ Task<Result<proto::PrepareLakeTableSnapshotResponse>> prepare_lake_snapshots(
   if (request.has_strom_losses()) how.losses = request.strom_losses();
   if (request.has_strom_removal_id())
     how.removed = model::RemovedRows{request.strom_removal_id(), request.strom_removed_rows()};
+  how.refill = request.strom_refill();
+  if (how.refill != 0) how.refill_rows = std::max<int64_t>(request.strom_removed_rows(), 0);
   for (const auto& entry : request.bucket_offsets()) {
     const model::TableId table(entry.table_id());
     const auto uri = co_await lake.prepare(table, lake_offsets_of(table, entry.bucket_offsets()), how);

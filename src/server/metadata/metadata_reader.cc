@@ -69,7 +69,7 @@ Task<Result<std::vector<std::string>>> list_tables(Metastore& store, async::Even
   const auto nodes = STROM_CO_TRY(co_await coordinator::read_nodes(store, loop, std::move(paths)));
   std::vector<std::string> tables;
   for (size_t i = 0; i < names.size(); ++i) {
-    if (!nodes[i].empty()) tables.push_back(std::move(names[i]));
+    if (!nodes[i].empty() && !model::successor_number(names[i])) tables.push_back(std::move(names[i]));
   }
   co_return tables;
 }

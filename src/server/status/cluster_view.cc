@@ -154,7 +154,9 @@ Result<std::vector<const coordinator::TableState*>> requested_tables(const coord
   std::vector<const coordinator::TableState*> tables;
   if (!request.has_table()) {
     tables.reserve(state.tables.size());
-    for (const auto& [path, table] : state.tables) tables.push_back(&table);
+    for (const auto& [path, table] : state.tables) {
+      if (!model::successor_number(path.table)) tables.push_back(&table);
+    }
     return tables;
   }
   const model::TablePath path = table_path(request.table());
@@ -225,6 +227,26 @@ void add_hidden_table_issues(const Coordinator& coordinator, proto::GetClusterSt
   }
 }
 
+void add_refill_issues(const coordinator::State& state, proto::GetClusterStatusResponse& response) {
+  constexpr int kNamedRefills = 20;
+  int named = 0;
+  for (const auto& [path, table] : state.tables) {
+    const model::Refill& refill = table.registration.refill;
+    const bool is_lost = refill.step == model::Refill::Step::kLost;
+    if (!is_lost && !(refill.is_abandoned && refill.step != model::Refill::Step::kDone)) continue;
+    proto::PbHealthIssue& issue =
+        is_lost
+            ? add_issue(response, Severity::kRed, "refill_lost", model::lost_refill_error(path).message)
+            : add_issue(response, Severity::kYellow, "refill_abandoned",
+                        fmt::format(
+                            "the servers are finishing replacement {1} of table {0} without its client, and "
+                            "writers may have to wait; `strom table undo {0} --id {1}` cancels it",
+                            path, refill.id));
+    write(path, *issue.mutable_table());
+    if (++named == kNamedRefills) return;
+  }
+}
+
 }  // namespace
 
 proto::GetClusterStatusResponse view_cluster(const Coordinator& coordinator) {
@@ -261,13 +283,19 @@ proto::GetClusterStatusResponse view_cluster(const Coordinator& coordinator) {
   without_rack.report(Severity::kYellow, "leader_rack_unavailable",
                       "a table.leader.rack without a live server", response);
   add_hidden_table_issues(coordinator, response);
+  add_refill_issues(state, response);
   for (const auto& [id, stall] : state.stalls) add_stall_issue(state, id, stall, response);
   for (const auto& [id, load] : loads) write_cluster_server(coordinator, id, load, *response.add_servers());
   size_t partitions = 0;
-  for (const auto& [path, table] : state.tables) partitions += table.partitions.size();
+  int32_t tables = 0;
+  for (const auto& [path, table] : state.tables) {
+    if (model::successor_number(path.table)) continue;
+    ++tables;
+    partitions += table.partitions.size();
+  }
   response.set_coordinator_epoch(state.epoch.value);
   response.set_databases(static_cast<int32_t>(state.databases.size()));
-  response.set_tables(static_cast<int32_t>(state.tables.size()));
+  response.set_tables(tables);
   response.set_partitions(static_cast<int32_t>(partitions));
   response.set_rebalancing(state.is_rebalancing());
   return response;

@@ -20,7 +20,8 @@ constexpr async::Duration kEarlyExpiryTimeout = std::chrono::seconds(10);
 constexpr async::Duration kEarlyExpiryPause = std::chrono::seconds(2);
 constexpr async::Duration kEarlyDeletionTimeout = std::chrono::minutes(1);
 
-std::string dropped_directory(const log::LogDirectory& directory, const proto::PbDroppedTable& table) {
+template <class Message>
+std::string table_directory(const log::LogDirectory& directory, const Message& table) {
   return async::join_path(directory.path(), model::local_paths::table_dir(table_path(table.table_path()),
                                                                           model::TableId(table.table_id())));
 }
@@ -55,8 +56,9 @@ Task<Status> purge_early(async::Runtime& runtime, async::TaskScope& scope, rpc::
   const auto purged = STROM_CO_TRY(co_await rpc::call<rpc::ApiKey::kPurgeReplacements>(
       coordinator, std::move(request), scope.deadline_after(kEarlyExpiryTimeout)));
   if (purged.replacements().empty()) co_return Status();
-  log_warn("server", "deleting kept partitions under disk pressure table={} replacement={} data={}",
-           table_path(kept.table_path()), kept.id(), directory.path());
+  log_warn("server", "deleting kept {} under disk pressure table={} replacement={} data={}",
+           kept.partitions().empty() ? "rows" : "partitions", table_path(kept.table_path()), kept.id(),
+           directory.path());
   for (std::string& path : kept_directories(directory, kept))
     co_await await_removal(runtime, scope, std::move(path));
   co_return Status();
@@ -130,16 +132,21 @@ Task<Status> DroppedRelief::expire_one(Home& home, const log::LogDirectory* dire
   uint64_t total = 0;
   for (const proto::PbDroppedTable& table : listed.tables()) {
     if (!table.has_deadline_ms()) continue;
-    const std::vector<std::string> paths(1, dropped_directory(*directory, table));
+    const std::vector<std::string> paths(1, table_directory(*directory, table));
     current.insert(paths.front());
     const uint64_t size = co_await measure(directory, paths);
     total += tables[table.table_id()] = size;
   }
   for (const proto::PbReplacement& replacement : kept.replacements()) {
     if (tables.contains(replacement.table_id())) continue;  // They go with their table.
-    const std::vector<std::string> paths = kept_directories(*directory, replacement);
+    if (replacement.is_running()) continue;
+    std::vector<std::string> paths = kept_directories(*directory, replacement);
+    // The replaced rows of a log lie before the new ones.
+    const bool is_in_log = replacement.has_swaps_partitions() && !replacement.swaps_partitions();
+    if (is_in_log && replacement.has_local_bytes()) paths.push_back(table_directory(*directory, replacement));
     current.insert(paths.begin(), paths.end());
-    const uint64_t size = co_await measure(directory, paths);
+    uint64_t size = co_await measure(directory, paths);
+    if (is_in_log) size = std::min(size, static_cast<uint64_t>(replacement.local_bytes()));
     total += replacements[&replacement] = size;
   }
   std::erase_if(states_[directory].bytes, [&](const auto& known) { return !current.contains(known.first); });
@@ -162,7 +169,7 @@ Task<Status> DroppedRelief::expire_one(Home& home, const log::LogDirectory* dire
   for (const proto::PbDroppedTable& table : purged.tables()) {
     log_warn("server", "deleting a dropped table under disk pressure table={} bytes={} data={}",
              table_path(table.table_path()), tables[table.table_id()], directory->path());
-    co_await await_removal(services_.runtime(), scope_, dropped_directory(*directory, table));
+    co_await await_removal(services_.runtime(), scope_, table_directory(*directory, table));
   }
   if (!purged.tables().empty()) co_return Status();
   for (const proto::PbReplacement& oldest : std::views::reverse(kept.replacements())) {

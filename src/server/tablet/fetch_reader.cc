@@ -165,7 +165,8 @@ Task<FetchPartAnswer> read_part(TabletShard& shard, const FetchPart& part, size_
                           .accepts_file_ranges = part.accepts_file_ranges,
                           .rack_reader = part.rack_reader,
                           .counts_only = part.count_from.has_value(),
-                          .leader_epoch = part.leader_epoch};
+                          .leader_epoch = part.leader_epoch,
+                          .reads_kept = part.reads_kept};
   auto reading =
       part.read != nullptr ? part.read(shard, *replica, std::move(spec)) : (*replica)->fetch(std::move(spec));
   auto read = co_await std::move(reading);
@@ -251,6 +252,7 @@ std::vector<FetchPart> parts_in_turn(const rpc::RequestContext& context, const F
                        filters[t]});
       parts.back().accepts_file_ranges = context.accepts_file_ranges;
       parts.back().read_through = request.read_through;
+      parts.back().reads_kept = request.reads_kept;
       parts.back().routing_bucket_count = bucket.routing_bucket_count;
       parts.back().leader_epoch = bucket.leader_epoch;
       parts.back().origin = {context.connection->opened, table.reader_schema};

@@ -43,6 +43,7 @@ struct FetchPart {
   std::shared_ptr<const replica::RackReader> rack_reader = nullptr;
   std::shared_ptr<replica::Subscription> subscription = nullptr;  // of a fetch session; the read arms it
   std::optional<model::LeaderEpoch> leader_epoch = std::nullopt;  // as the request has it
+  bool reads_kept = false;                                        // likewise
   // Set by a FetchTally: the look only counts the bytes from here on, and adds them to those before.
   std::optional<model::Offset> count_from = std::nullopt;
   size_t counted = 0;

@@ -24,6 +24,7 @@ struct ReadableRange {
   model::Offset end;
   model::Offset high_watermark;
   model::LeaderEpoch loss_epoch;
+  int64_t refills = 0;
   std::optional<int64_t> row_count = std::nullopt;
   model::Offset row_count_offset = {};
   std::optional<model::Offset> source_end = std::nullopt;
@@ -39,7 +40,8 @@ Task<Result<ReadableRange>> readable_range(TabletShard& shard, RoutedBucket aske
   STROM_CO_TRY(check_routing(shard, *replica, asked.bucket_count));
   const model::Offset start = STROM_CO_TRY(co_await replica->readable_start());
   STROM_CO_TRY(co_await replica->catch_up());
-  ReadableRange range{start, replica->readable_end(), replica->high_watermark(), replica->state().loss_epoch};
+  ReadableRange range{start, replica->readable_end(), replica->high_watermark(), replica->state().loss_epoch,
+                      replica->table().refill.count};
   if (const log::SourceState& sources = replica->log().sources();
       replica->table().custom_properties.contains(model::kSourceNameKey)) {
     range.source_end = sources.known_from();
@@ -78,6 +80,7 @@ Task<Result<proto::ListTableOffsetsResponse>> list_table_offsets(Services& servi
     entry.set_start_offset(range->start.value);
     entry.set_high_watermark(range->end.value);
     entry.set_loss_epoch(range->loss_epoch.value);
+    entry.set_refills(range->refills);
     if (range->row_count) {
       entry.set_row_count(*range->row_count);
       entry.set_row_count_offset(range->row_count_offset.value);

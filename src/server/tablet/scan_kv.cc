@@ -37,11 +37,13 @@ Result<ScanCall> scan_call(const proto::ScanKvRequest& request) {
 }
 
 Task<Result<ScannerPage>> open_scanner_on(TabletShard& shard, model::TableBucket bucket, RoutingCount routing,
-                                          std::optional<int64_t> limit, size_t max_bytes) {
+                                          std::optional<int64_t> limit, size_t max_bytes, bool with_keys) {
   auto replica = STROM_CO_TRY(shard.replicas.find(bucket));
   STROM_CO_TRY(check_routing(shard, *replica, routing));
   auto tablet = STROM_CO_TRY(co_await replica->caught_up_kv());
-  co_return co_await shard.scanners.open(bucket, STROM_CO_TRY(tablet->scan()), limit, max_bytes);
+  std::shared_ptr<kv::Scan> scan = STROM_CO_TRY(tablet->scan());
+  if (with_keys) scan->add_keys();
+  co_return co_await shard.scanners.open(bucket, std::move(scan), limit, max_bytes);
 }
 
 Task<Result<ScannerPage>> open_scanner(Services& services, proto::PbScanReqForBucket request,
@@ -51,8 +53,9 @@ Task<Result<ScannerPage>> open_scanner(Services& services, proto::PbScanReqForBu
   if (request.has_limit()) limit = request.limit();
   auto page = co_await services.tablet(
       services.owner(bucket),
-      [bucket, routing = routing_count_of(request), limit, max_bytes](TabletShard& shard) {
-        return open_scanner_on(shard, bucket, routing, limit, max_bytes);
+      [bucket, routing = routing_count_of(request), limit, max_bytes,
+       with_keys = request.strom_with_keys()](TabletShard& shard) {
+        return open_scanner_on(shard, bucket, routing, limit, max_bytes, with_keys);
       },
       Services::stopping);
   if (!page.ok()) co_return services.metadata().with_table_name(page.error(), bucket.table);

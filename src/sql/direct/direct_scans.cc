@@ -84,6 +84,7 @@ Result<std::optional<std::string>> DirectScans::plan_replacement(const TableRefe
                                                                  duckdb_v2_context_handle context) {
   const model::TableInfo& table = reference.table();
   const std::optional<std::string> none;
+  if (table.refill.is_active()) return none;
   // If the plan is not used, Strom's reader gives the same warnings.
   std::vector<std::string> warnings;
   scan::Source quiet = catalog_.source();

@@ -256,6 +256,17 @@ Result<InputValues> arrow_values(const InputArray& array, const model::DataType&
   return InputConverter(rules, rounded, first).convert(array, type);
 }
 
+Status for_each_text(const InputArray& array, const std::function<void(std::string_view)>& visit) {
+  const InputArray plain = STROM_TRY(plain_array(array));
+  if (!is_text_type(plain->type_id())) return {};
+  const InputArray cast = STROM_TRY(cast_input(plain, arrow::large_utf8()));
+  const auto& texts = static_cast<const arrow::LargeStringArray&>(*cast);
+  for (int64_t row = 0; row < texts.length(); ++row) {
+    if (texts.IsValid(row)) visit(texts.GetView(row));
+  }
+  return {};
+}
+
 Result<model::DataType> column_type_of(const arrow::DataType& type) {
   using model::DataType;
   if (is_text_type(type.id()) || is_uuid_type(type) || type.id() == arrow::Type::NA)

@@ -24,6 +24,10 @@ Result<std::vector<format::Value>> arrow_values(const std::shared_ptr<arrow::Arr
                                                 const model::DataType& type, const text::CellRules& rules,
                                                 bool& rounded, const ConversionOverride& first = {});
 
+// Visits the values that are not null, if the array holds strings, also in a dictionary.
+Status for_each_text(const std::shared_ptr<arrow::Array>& array,
+                     const std::function<void(std::string_view)>& visit);
+
 // The narrowest column type that holds every value of the Arrow type; kCorruptRecord if there is none.
 Result<model::DataType> column_type_of(const arrow::DataType& type);
 

@@ -26,8 +26,10 @@ Result<WritePlan> ingest_plan(const scan::Source& source, const model::TablePath
   return WritePlan::make(*std::move(table), WritePlan::Action::kInsert, std::move(given));
 }
 
-Status ingest_rows(const WritePlan& plan, columnar::BatchStream& batches, TableWriter& writer) {
-  const RowConverter converter = STROM_TRY(RowConverter::make(plan, plan.given, /*utc=*/true));
+Status ingest_rows(const scan::Source& source, const WritePlan& plan, columnar::BatchStream& batches,
+                   TableWriter& writer) {
+  RowConverter converter = STROM_TRY(RowConverter::make(plan, plan.given, /*utc=*/true));
+  converter.warn_with(source.warn);
   STROM_TRY(writer.open());
   return converter.convert_all(batches, [&](TableRows rows) { return writer.write(std::move(rows)); });
 }
@@ -42,7 +44,8 @@ Result<WritePlan> whole_rows_plan(const model::TableInfo& table) {
 Status check_replacement(const WriteControl& control, const model::TableInfo& old,
                          const model::TableDescriptor& descriptor, const IngestTable& table) {
   const WritePlan plan = STROM_TRY(whole_rows_plan(STROM_TRY(provisional_table(old.path, descriptor))));
-  const RowConverter converter = STROM_TRY(RowConverter::make(plan, plan.given, /*utc=*/true));
+  RowConverter converter = STROM_TRY(RowConverter::make(plan, plan.given, /*utc=*/true));
+  if (control.source.warn) converter.warn_with([](const std::string& /*warning*/) {});  // The write warns.
   columnar::BatchStream rows = [batch = table.first_rows]() mutable -> Result<columnar::Batch> {
     return std::exchange(batch, nullptr);
   };
@@ -112,7 +115,7 @@ WriteOutcome write_batches(const scan::Source& source, const model::TablePath& p
   if (!plan.ok()) return {0, before_any_row(plan.error())};
   const WriteControl control{source, cancelled, acknowledged};
   TableWriter writer(control, *plan);
-  return writer.finish(ingest_rows(*plan, batches, writer));
+  return writer.finish(ingest_rows(source, *plan, batches, writer));
 }
 
 }  // namespace strom::sql

@@ -38,13 +38,14 @@ Result<TableReplacement> replace_table_for(const scan::Source& source, const mod
 struct WriteOutcome {
   int64_t rows = 0;    // acknowledged by the servers, also if `status` is an error
   Status status = {};  // its message states `rows` too
+  Status cause = {};   // the same error without that
 };
 
 // Appends the batches to a log table, or upserts them in their order into a primary-key table, as they
-// arrive. Columns are matched by name, as in INSERT BY NAME. A value that its column cannot hold exactly is
-// an error, and the batches before it stay written. Fails with ErrorCode::kTableNotExist if there is no such
-// table. `cancelled`, if given, may be set from any thread. Rows are added to `acknowledged` as the servers
-// acknowledge them.
+// arrive. Columns are matched and values are rounded as in INSERT BY NAME. A value that its column cannot
+// hold is an error, and the batches before it stay written. Fails with ErrorCode::kTableNotExist if there is
+// no such table. `cancelled`, if given, may be set from any thread. Rows are added to `acknowledged` as the
+// servers acknowledge them.
 WriteOutcome write_batches(const scan::Source& source, const model::TablePath& path,
                            const arrow::Schema& schema, columnar::BatchStream batches,
                            const std::atomic<bool>* cancelled = nullptr,

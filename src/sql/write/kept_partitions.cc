@@ -4,12 +4,15 @@
 
 #include "admin/replacement_notices.h"
 #include "base/contains.h"
+#include "scan/refill_view.h"
 
 namespace strom::sql {
 
 KeptPartitions::KeptPartitions(const scan::Source& source, const model::TableInfo& table, bool erases)
     : source_(source), table_(table) {
-  if (erases && table.is_partitioned()) before_ = list();
+  if (!erases) return;
+  if (const auto now = source.ask(&client::Admin::table, table.path); now.ok()) refills_ = now->refill.count;
+  if (table.is_partitioned() || refills_ > 0) before_ = list();
 }
 
 std::vector<client::Replacement> KeptPartitions::list() const {
@@ -20,7 +23,13 @@ std::vector<client::Replacement> KeptPartitions::list() const {
 }
 
 Result<bool> KeptPartitions::has_any_returned() const {
-  if (before_.empty()) return false;
+  const auto now = source_.ask(&client::Admin::table, table_.path);
+  if (!now.ok()) return write_failure(now.error());
+  if (now->refill.count > refills_.value_or(table_.refill.count) || now->refill.is_filling()) {
+    STROM_TRY(scan::await_refill(source_, *now, &model::Refill::is_filling, [] { return Status(); }));
+    return true;
+  }
+  if (before_.empty() || !table_.is_partitioned()) return false;
   const auto live = source_.ask(&client::Admin::list_all_partitions, table_.path);
   if (!live.ok()) return write_failure(live.error());
   return std::ranges::any_of(*live, [&](const client::PartitionInfo& partition) {

@@ -1,12 +1,16 @@
 #include "sql/write/overwrite.h"
 
+#include <unistd.h>
+
 #include "client/truncation.h"
 #include "model/auto_partition.h"
 #include "model/historical.h"
 #include "sql/write/kept_partitions.h"
 #include "sql/write/lake_refill.h"
+#include "sql/write/protected_write.h"
 #include "sql/write/removals.h"
 #include "sql/write/row_statements.h"
+#include "sql/write/saved_rows.h"
 #include "sql/write/statement_rows.h"
 #include "text/value_text.h"
 
@@ -37,9 +41,16 @@ class Overwrite {
     STROM_TRY(partition_positions(table_, spec_));
     if (statement_.head.overwrite && !table_.is_topic()) STROM_TRY(check_removable());
     Result<int64_t> written =
-        write_rows(context_, statement_,
-                   {.before_send = [this](const auto& partitions) { return prepare(partitions); }});
+        write_rows(context_, statement_, {.send = std::bind_front(&Overwrite::send, this)});
+    if (!saved_.empty() && (written.ok() || !began_removal_)) unlink(saved_.c_str());
     if (!began_removal_) return written;
+    if (!written.ok() && !saved_.empty()) {
+      return reword(
+          written.error(),
+          "the old rows of {0} may be deleted: {1}. The statement's rows are saved in {2}, as JSON Lines; "
+          "overwrite the table from that file, and then delete it",
+          table_.path, written.error().message, saved_);
+    }
     if (!written.ok()) {
       return reword(
           written.error(),
@@ -115,14 +126,36 @@ class Overwrite {
     return status.ok() ? status : write_failure(status.error());
   }
 
-  // The new rows' partitions are created first, so that no limit or right can fail after the removal.
-  Status prepare(const std::set<std::string>& names) {
+  Result<WriteOutcome> send(StagedWrite& write, const WritePlan& plan, TableWriter& writer) {
     std::vector<ResolvedPartition> targets;
-    for (const std::string& name : names) {
+    for (const std::string& name : write.partitions()) {
       targets.push_back(STROM_TRY(ResolvedPartition::from_name(table_.partition_keys, name)));
       STROM_TRY(check_partition(targets.back()));
     }
-    if (!statement_.head.overwrite) return {};
+    if (!statement_.head.overwrite) return write.send(writer, table_);
+    const WriteControl control{source_, &context_.catalog().cancelled(), context_.options().acknowledged};
+    ProtectedWrite refill(control, table_, spec_, true);
+    const Result<std::optional<int64_t>> rows = refill.overwrite(write, plan);
+    if (!rows.ok()) return WriteOutcome{0, rows.error()};
+    if (*rows) {
+      warn_of_disabled_lake(source_, table_);
+      return WriteOutcome{**rows};
+    }
+    std::string remark;
+    // The sandbox may not use the disk.
+    if (!context_.options().sandbox && write.rows().count() > 0) {
+      const Result<std::string> saved = save_staged_rows(write.rows(), plan);
+      if (saved.ok()) saved_ = *saved;
+      remark = saved.ok() ? fmt::format("; its rows are saved in {} until it has succeeded", saved_)
+                          : "; " + saved.error().message;
+    }
+    refill.warn_of_obstacle(remark);
+    STROM_TRY(remove_old_rows(targets));
+    return write.send(writer, table_);
+  }
+
+  // The new rows' partitions are created first, so that no limit or right can fail after the removal.
+  Status remove_old_rows(const std::vector<ResolvedPartition>& targets) {
     // The table may have been altered, or have lost its worker, during the query.
     if (removal_) STROM_TRY(check_removal(context_, *removal_));
     const auto current = source_.ask(&client::Admin::table, table_.path);
@@ -176,6 +209,7 @@ class Overwrite {
   const scan::Source& source_;
   model::PartitionSpec spec_;
   std::optional<client::LakeRemoval> removal_;
+  std::string saved_;  // the file with the new rows
   bool began_removal_ = false;
 };
 

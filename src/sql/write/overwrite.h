@@ -1,6 +1,6 @@
-// Runs INSERT OVERWRITE, and INSERT with a PARTITION clause. The old rows are removed after the new ones are
-// staged and checked, and before they are sent. Lives on: the engine's thread. Errors have the codes of
-// query_errors.h. docs/reference/sql.md is the manual.
+// Runs INSERT OVERWRITE, and INSERT with a PARTITION clause. Unless the servers can replace the rows, the old
+// ones are removed after the new ones are staged, checked and saved, and before they are sent. Lives on: the
+// engine's thread. Errors have the codes of query_errors.h. docs/reference/sql.md is the manual.
 #pragma once
 
 #include "sql/statement_hook.h"

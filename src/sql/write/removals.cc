@@ -8,6 +8,7 @@
 #include "sql/write/change_rows.h"
 #include "sql/write/exact_predicate.h"
 #include "sql/write/kept_partitions.h"
+#include "sql/write/protected_write.h"
 #include "sql/write/row_statements.h"
 #include "sql/write/write_plan.h"
 
@@ -201,6 +202,34 @@ void warn_of_kept_rows(StatementContext& context, const TableInfo& table, const 
                               scan::hides_expired_rows(table) ? "" : ", and queries still return them"));
 }
 
+// Returns nothing if the statement must go on without the servers' protection.
+Result<std::optional<int64_t>> truncate_protected(StatementContext& context, const TableInfo& table) {
+  const scan::Source& source = context.catalog().source();
+  // Without the lake, only the servers' rows of a primary-key table are deleted.
+  if (!check_lake_is_used(source, table).ok()) return std::optional<int64_t>();
+  const WriteControl control{source, &context.catalog().cancelled()};
+  std::optional<int64_t> counted;
+  if (table.has_primary_key()) {
+    STROM_TRY(WritePlan::make(table, WritePlan::Action::kDelete, {}));
+    // The servers count only the rows that they have.
+    if (table.options.lake_enabled) {
+      const Result<int64_t> rows = count_partition_rows(context, table, {});
+      STROM_TRY(control.check_running());
+      if (!rows.ok()) return write_failure(rows.error());
+      counted = *rows;
+    }
+  }
+  ProtectedWrite refill(control, table, {}, false);
+  const std::optional<int64_t> rows = STROM_TRY(refill.truncate());
+  if (!rows) refill.warn_of_obstacle("");
+  if (rows) warn_of_disabled_lake(source, table);
+  if (!rows || counted || *rows >= 0) return rows && counted ? counted : rows;
+  warn_of_removal(
+      source,
+      fmt::format("the servers have not counted the removed rows of {}, so the result is 0", table.path));
+  return std::optional<int64_t>(0);
+}
+
 }  // namespace
 
 bool deletes_rows(const ClusterStatement& statement) {
@@ -213,6 +242,10 @@ Result<int64_t> delete_rows(StatementContext& context, const ClusterStatement& s
   const scan::Source& source = context.catalog().source();
   const auto* change = std::get_if<ChangeStatement>(&statement.body);
   const bool purge = change != nullptr && change->purge;
+  if (statement.head.verb == StatementHead::Verb::kTruncate && !statement.head.overwrite && !purge &&
+      !table.is_topic()) {
+    if (const std::optional<int64_t> rows = STROM_TRY(truncate_protected(context, table))) return *rows;
+  }
   const KeptPartitions kept(source, table, purge || table.options.lake_enabled);
   const int64_t rows = STROM_TRY(table.has_primary_key() ? delete_keyed_rows(context, statement)
                                                          : delete_log_rows(context, statement));

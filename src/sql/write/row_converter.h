@@ -22,7 +22,7 @@ class RowConverter {
   // converter. See exact_values() for `utc`.
   static Result<RowConverter> make(const WritePlan& plan, std::vector<size_t> targets, bool utc);
 
-  // Receives a warning for each column whose values are rounded or ignored.
+  // Receives a warning for each column whose values are rounded or ignored, or lose leading zeros.
   void warn_with(std::function<void(const std::string&)> warn) { warn_ = std::move(warn); }
 
   // Passes all rows of the stream to `consume`, in their order and a few thousand at a time.
@@ -34,6 +34,7 @@ class RowConverter {
       : plan_(plan), targets_(std::move(targets)), router_(std::move(router)), utc_(utc) {}
   Result<TableRows> convert(const arrow::RecordBatch& slice) const;
   Status check_nulls(const TableRows& rows, size_t position) const;
+  Status warn_of_lost_zeros(const std::shared_ptr<arrow::Array>& array, size_t position) const;
   bool names_stored_rows(size_t position) const;
 
   const WritePlan& plan_;
@@ -43,6 +44,7 @@ class RowConverter {
   std::function<void(const std::string&)> warn_;
   // These columns have had a warning of rounding or, counted from the last column on, of ignored values.
   mutable std::set<size_t> warned_;
+  mutable std::set<size_t> warned_of_zeros_;
 };
 
 }  // namespace strom::sql

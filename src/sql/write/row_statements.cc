@@ -67,8 +67,7 @@ class RowStatement {
     StagedWrite write(control_, plan, limits());
     if (statement_.head.overwrite) STROM_TRY(write.check_ahead());
     STROM_TRY(write.stage(std::move(rows.batches), std::move(rows.targets), utc));
-    if (extension_.before_send) STROM_TRY(extension_.before_send(write.partitions()));
-    return write.send(writer, table);
+    return extension_.send ? extension_.send(write, plan, writer) : write.send(writer, table);
   }
 
   Result<model::TableDescriptor> descriptor_for(CreateTableStatement create,

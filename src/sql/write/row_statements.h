@@ -3,17 +3,17 @@
 #pragma once
 
 #include <functional>
-#include <set>
 
 #include "sql/statement_hook.h"
 #include "sql/write/schema_statements.h"
+#include "sql/write/staged_write.h"
 
 namespace strom::sql {
 
-// Steps that a removal adds to a write. Their errors end it before any row is sent.
+// Steps that a removal adds to a write.
 struct WriteExtension {
-  // An INSERT calls this between staging and sending, with the names of its rows' partitions.
-  std::function<Status(const std::set<std::string>&)> before_send = nullptr;
+  // An INSERT calls this instead of sending its staged rows to the writer. An error says that none was sent.
+  std::function<Result<WriteOutcome>(StagedWrite&, const WritePlan&, TableWriter&)> send = nullptr;
   // See ChangeOptions for these two.
   std::function<Status()> on_lake_only = nullptr;
   std::string lake_only_reason = {};

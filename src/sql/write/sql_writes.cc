@@ -9,6 +9,7 @@
 #include "client/ingest.h"
 #include "model/mirror.h"
 #include "model/mirror_guard.h"
+#include "scan/refill_view.h"
 #include "sql/write/index_statements.h"
 #include "sql/write/overwrite.h"
 #include "sql/write/removals.h"
@@ -78,6 +79,18 @@ Status check_not_mirrored(const ClusterStatement& statement, const scan::Source&
                     may_erase ? "; to erase rows from its lake, add PURGE" : "");
 }
 
+// An UPDATE or DELETE would select the new rows, and change the old ones.
+Status await_filled_table(const ClusterStatement& statement, SqlCatalog& catalog) {
+  if (!statement.table || !std::holds_alternative<ChangeStatement>(statement.body) ||
+      statement.head.verb == HookVerb::kTruncate)
+    return {};
+  const WriteControl control{catalog.source(), &catalog.cancelled()};
+  const Status filled = scan::await_refill(catalog.source(), *statement.table, &model::Refill::is_filling,
+                                           [&] { return control.check_running(); });
+  if (filled.ok() && statement.table->refill.is_active()) catalog.refresh_refills();
+  return filled.ok() || filled.code() == kQueryInterrupted ? filled : write_failure(filled.error());
+}
+
 class WriteHook final : public StatementHook {
  public:
   explicit WriteHook(StatementContext& context) : context_(context) {}
@@ -94,6 +107,7 @@ class WriteHook final : public StatementHook {
       STROM_TRY(change_index(context_, *statement));
       return std::optional(result_of_write(std::nullopt));
     }
+    STROM_TRY(await_filled_table(*statement, context_.catalog()));
     if (deletes_rows(*statement))
       return std::optional(result_of_write(STROM_TRY(delete_rows(context_, *statement))));
     if (overwrites_or_names_partition(*statement))

@@ -77,16 +77,19 @@ Status StagedRows::spill(const Buffer& chunk) {
   return {};
 }
 
+Status StagedRows::rewind() {
+  reading_ = true;
+  read_ = 0;
+  return file_ == nullptr || std::fseek(file_.get(), 0, SEEK_SET) == 0 ? Status() : staging_file_error();
+}
+
 Result<Buffer> StagedRows::next_chunk() {
-  if (!std::exchange(reading_, true) && file_ != nullptr && std::fseek(file_.get(), 0, SEEK_SET) != 0)
-    return staging_file_error();
+  if (!reading_) STROM_TRY(rewind());
   Buffer chunk;
-  if (!chunks_.empty()) {
-    chunk = std::move(chunks_.front());
-    chunks_.pop_front();
-  } else if (!spilled_.empty()) {
-    chunk.resize(spilled_.front());
-    spilled_.pop_front();
+  if (read_ < chunks_.size()) {
+    chunk = chunks_[read_++];
+  } else if (read_ < chunks_.size() + spilled_.size()) {
+    chunk.resize(spilled_[read_++ - chunks_.size()]);
     if (std::fread(chunk.data(), chunk.size(), 1, file_.get()) != 1) return staging_file_error();
   }
   return chunk;

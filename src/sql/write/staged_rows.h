@@ -27,6 +27,8 @@ class StagedRows {
   int64_t count() const { return count_; }
   // Returns the rows of one call of add(), in the order of these calls, and no rows at the end.
   Result<TableRows> next();
+  // Makes next() start again.
+  Status rewind();
 
  private:
   Status spill(const Buffer& chunk);
@@ -41,6 +43,7 @@ class StagedRows {
   size_t memory_ = 0;
   std::unique_ptr<FILE, int (*)(FILE*)> file_{nullptr, std::fclose};
   std::deque<size_t> spilled_;  // the sizes of the file's chunks
+  size_t read_ = 0;             // chunks
   bool reading_ = false;
 };
 

@@ -36,14 +36,15 @@ Status StagedWrite::create_partitions(const model::TableInfo& table) {
   const auto existing =
       control_.source.ask(&client::Admin::list_partitions, table.path, model::PartitionSpec());
   if (!existing.ok()) return write_failure(existing.error());
-  for (const client::PartitionInfo& known : *existing) partitions_.erase(known.partition.name());
+  std::set<std::string> missing = partitions_;
+  for (const client::PartitionInfo& known : *existing) missing.erase(known.partition.name());
   const model::Timestamp now(control_.source.connection.runtime().clock().wall_ms());
   // The writer sends these rows to the historical partition.
-  std::erase_if(partitions_, [&](const std::string& name) {
+  std::erase_if(missing, [&](const std::string& name) {
     return table.options.lake_historical_partition && model::is_expired_partition(table, name, now);
   });
-  auto further = static_cast<int32_t>(partitions_.size());
-  for (const std::string& name : partitions_) {
+  auto further = static_cast<int32_t>(missing.size());
+  for (const std::string& name : missing) {
     STROM_TRY(control_.check_running());
     const auto partition = STROM_TRY(model::ResolvedPartition::from_name(table.partition_keys, name));
     // Only the first request checks that all fit, since other writers may create some of the later ones.
@@ -57,6 +58,7 @@ Status StagedWrite::create_partitions(const model::TableInfo& table) {
 
 Status StagedWrite::send_rows(TableWriter& writer) {
   if (check_) STROM_TRY(writer.fit(*check_));
+  STROM_TRY(rows_.rewind());
   while (true) {
     TableRows rows = STROM_TRY(rows_.next());
     if (rows.empty()) return {};

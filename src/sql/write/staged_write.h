@@ -22,8 +22,9 @@ class StagedWrite {
   Status check_ahead();
   // See RowConverter::make() for `targets` and `utc`.
   Status stage(columnar::BatchStream batches, std::vector<size_t> targets, bool utc);
-  // The names of the staged rows' partitions, until send().
+  // The names of the staged rows' partitions.
   const std::set<std::string>& partitions() const { return partitions_; }
+  StagedRows& rows() { return rows_; }
   // `writer` is open for `table`, which has the columns of the plan's. It is finished afterwards.
   WriteOutcome send(TableWriter& writer, const model::TableInfo& table);
 

@@ -172,11 +172,11 @@ WriteOutcome outcome_of_write(const Status& status, int64_t written, int64_t unk
   STROM_CHECK(unknown == 0 || (unknown > 0 && !status.ok()), "{} of {} rows were acknowledged", written,
               written + unknown);
   if (status.ok()) return {written};
-  if (written + unknown == 0) return {0, before_any_row(status.error())};
+  if (written + unknown == 0) return {0, before_any_row(status.error()), status};
   std::string remark = fmt::format("{} {} acknowledged", written, written == 1 ? "row was" : "rows were");
   remark += unknown == 0 ? ", and no others were written"
                          : fmt::format(", and up to {} more may be written", unknown);
-  return {written, with_remark(status.error(), remark)};
+  return {written, with_remark(status.error(), remark), status};
 }
 
 Error before_any_row(Error error) { return with_remark(std::move(error), "no rows were written"); }

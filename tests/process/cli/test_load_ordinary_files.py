@@ -293,3 +293,12 @@ def test_versions_that_would_become_one_number_get_a_warning(tables):
     rows, said = create(tables, "v.csv", text, "--column", "version STRING")
     assert [row["version"] for row in rows] == ["1.1", "1.10"]
     assert "trailing zero" not in said
+
+
+def test_repeated_and_empty_names_are_numbered(tables):
+    table, path = tables.name(), tables.file("n.csv", "id,total,total,,note,,\n1,2,3,x,y,z,\n")
+    row = {"id": 1, "total": 2, "total_2": 3, "column4": "x", "note": "y", "column6": "z"}
+    for command in (["table", "create", table, "--from"], ["append", table]):
+        said = run(tables.server, *command, path).stderr
+        assert said.count("reading field 3 as total_2, field 4 as column4, field 6 as column6\n") == 1, said
+    assert scan(tables.server, table) == [row, row]

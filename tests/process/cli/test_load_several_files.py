@@ -153,10 +153,10 @@ def test_the_partition_limit_is_checked_and_names_the_file(make_server, save):
 
 
 def test_the_last_file_is_checked_before_the_table_is_created(tables, save):
-    save({"a.csv": people(1), "b.csv": "name\nx\n", "c.csv": "id,name\n1\n", "d.csv": "id,id\n1,2\n"})
+    save({"a.csv": people(1), "b.csv": "name\nx\n", "c.csv": "id,name\n1\n", "d.json": '{"id": 1, "id": 2}'})
     assert "b.csv, line 2: column id" in refusal(tables, "a.csv", "b.csv", "--primary-key", "id")
     assert "c.csv: line 2: expected 2 fields" in refusal(tables, "a.csv", "c.csv")
-    assert "'id' appears twice" in refusal(tables, "a.csv", "d.csv")
+    assert "'id' appears twice" in refusal(tables, "a.csv", "d.json")
 
 
 def test_text_files_unite_their_columns(tables, save):

@@ -115,6 +115,7 @@ def requests(table, session_id):
         "STROM_LIST_REPLACEMENTS": Request(path),
         "STROM_UNDO_REPLACEMENT": Request(path + number(2, 999)),
         "STROM_PURGE_REPLACEMENTS": Request(path),
+        "STROM_REFILL": Request(path + number(2, 0) + number(3, 3) + blob(6, text(1, "p") + text(2, "a"))),
         "STROM_CREATE_VIEW": Request(view("vault.new")),
         "STROM_DROP_VIEW": Request(path + number(2, True)),
         "STROM_GET_VIEW": Request(path),

@@ -12,6 +12,7 @@ from server import Server
 
 LIMIT = "netty.server.max-request-size"
 TRUNCATE_LOG = 20076
+REFILL = 20147
 NAMES = (f"t{number}" for number in itertools.count())
 UNCOMPRESSED = "WITH ('table.log.arrow.compression.type' = 'NONE')"
 KINDS = {"log": UNCOMPRESSED, "indexed": "WITH ('table.log.format' = 'INDEXED')", "keyed": "(PRIMARY KEY (k))",
@@ -101,22 +102,22 @@ def test_old_rows_that_exceed_one_changelog_batch_are_all_deleted_and_counted(se
 
 class FailingConnection(CountedConnection):
     def on_request(self, frame):
+        super().on_request(frame)
         fails = int.from_bytes(frame[4:6]) == self.server.failing and next(self.server.requests) >= 0
         return frame[:4] + UNKNOWN_KEY.to_bytes(2) + frame[6:] if fails else frame
 
 
 @pytest.mark.parametrize(("failing", "checks"), [(TRUNCATE_LOG, 2), (wire.PRODUCE_LOG, 0)], ids=["removal", "write"])
-def test_a_failed_overwrite_advises_a_repetition_only_if_it_reads_other_rows(make_server, failing, checks):
+def test_a_failed_overwrite_without_protection_names_a_file_with_its_rows(make_server, tmp_path, monkeypatch, failing, checks):
+    monkeypatch.setenv("TMPDIR", str(tmp_path))
     server = make_server()
     with CountingRelay(server) as relay:
-        relay.RequestHandlerClass, relay.failing = FailingConnection, None
-        table, copy = filled(server.start(), ""), filled(server, "")
-        statement = f"INSERT OVERWRITE {table} VALUES (1, 'd', 'new')"
-        for remedy, expected in {statement: (1, 3), f"INSERT OVERWRITE {table} FROM {copy}": (3000, 1)}.items():
-            relay.failing, relay.requests = failing, itertools.count(-checks)
-            own, other = refused(server, statement).split("Otherwise")
-            assert f"If the query reads fluss.{table}, even through a view, do not run it again" in own
-            assert "from a copy" in own and "repeat" not in own and "repeat the statement" in other
-            relay.failing = None
-            run(server, remedy)
-            assert sizes(server, table) == expected
+        relay.RequestHandlerClass, relay.failing, relay.hidden = FailingConnection, None, REFILL
+        table = filled(server.start(), "")
+        relay.failing, relay.requests = failing, itertools.count(-checks)
+        error = refused(server, f"INSERT OVERWRITE {table} SELECT k, day, 'a \"new\" one' FROM {table} WHERE k <> 7")
+        (saved,) = tmp_path.glob("strom-overwrite-*")
+        assert f"The statement's rows are saved in {saved}" in error and saved.stat().st_mode & 0o777 == 0o600
+        relay.failing = None
+        cli.strom(server, "sql", "--write", f"INSERT OVERWRITE {table} BY NAME FROM '{saved}'")
+        assert sizes(server, table) == (2999, 11)

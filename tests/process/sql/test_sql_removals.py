@@ -171,21 +171,24 @@ def test_drops_and_overwrites_warn_if_nothing_tiers(site, make_server, tmp_path)
 
 
 @one_format_by_default
-def test_an_overwrite_outlasts_its_timeout_while_the_drop_waits_for_tiering(site, make_server, tmp_path):
+def test_an_overwrite_returns_while_the_worker_stands_still_and_the_lake_follows(site, make_server, tmp_path):
     own = Site(make_server(), site.engine)
     own.server.start()
     table = own.days(keyed=True)
     own.server.stop()
     own.server.with_options({"strom.lake.tiering": "external"}).start()
     statement = f"INSERT OVERWRITE {table} PARTITION (day = 'd1') VALUES (9, 'new')"
-    with ThreadPoolExecutor(1) as pool, TierWorker(own.server, tmp_path / "worker.log") as worker:
+    with TierWorker(own.server, tmp_path / "worker.log") as worker:
         cli.strom(own.server, "lake", "sync", table)
         worker.process.send_signal(signal.SIGSTOP)
         own.write(f"INSERT INTO {table} VALUES (8, 'd1', 'old')")
-        overwrite = pool.submit(cli.run, own.server, "sql", "--write", "--timeout", "4s", statement)
-        poll(lambda: "d1" not in cli.strom(own.server, "partition", "list", table), "the partition stays", 60)
+        done = cli.run(own.server, "sql", "--write", "--timeout", "2s", statement)
+        assert done.returncode == 0 and "other engines still see the earlier rows" in done.stderr, done.stderr
+        assert sql.values(own.server, f"SELECT k FROM {table} ORDER BY k") == [(4,), (9,)]
+        assert sql.values(own.server, f"SELECT k FROM {table}$lake ORDER BY k") == [(1,), (2,), (3,), (4,)]
         worker.process.send_signal(signal.SIGCONT)
-        assert overwrite.result().returncode == 0, overwrite.result().stderr
+        cli.strom(own.server, "lake", "sync", table)
+        assert sql.values(own.server, f"SELECT k FROM {table}$lake ORDER BY k") == [(4,), (9,)]
     assert own.keys(table) == [4, 9]
 
 

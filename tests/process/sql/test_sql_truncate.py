@@ -42,6 +42,7 @@ def test_truncated_rows_leave_every_read_and_the_disk(make_server):
     assert holders()
     server.kill()
     server.with_options({"log.retention.check-interval": "50ms"}).start()
+    cli.strom(server, "table", "purge", "t")
     poll(lambda: not holders(), "retention keeps the truncated segment")
     write(server, "ALTER TABLE t SET ('table.log.ttl' = '1d'); INSERT INTO t VALUES (7, '')")
     assert sql.values(server, "SELECT k, __offset FROM t") == [(7, 5)]

@@ -24,6 +24,7 @@ import { SchemaTab } from "./schema";
 import { StorageTab } from "./storage";
 import type { TabProps } from "./tab";
 import { TimeTravelTab } from "./time_travel";
+import { UndoTab } from "./undo";
 
 /** Bytes that are not text become NULL under a name that says so, instead of failing the query. */
 const TOPIC_COLUMNS = "try(decode(key)) AS key_if_text, try(decode(value)) AS value_if_text, *";
@@ -38,6 +39,7 @@ function tabsOf(table: Table, sqlEnabled?: boolean): Record<string, FunctionComp
     Buckets: BucketsTab,
     Storage: StorageTab,
     Options: OptionsTab,
+    Undo: UndoTab,
   };
 }
 

@@ -177,12 +177,12 @@ def ingest_modes(connection, _):
     # A replacement that cannot be received or stored leaves the table alone.
     contains(error_of(ingest, connection, "t", pyarrow.table({"n": range(1_000_000)}), "replace"), "larger than max")
     assert "no error" not in error_of(ingest, connection, "t", pyarrow.table({"__offset": [1]}), "replace")
-    too_fine = pyarrow.table({"n": pyarrow.array([4], pyarrow.time64("us"))})
-    contains(error_of(ingest, connection, "t", too_fine, "replace"), "fractional digits")
+    infinite = pyarrow.table({"n": pyarrow.array([2**31 - 1], pyarrow.date32())})
+    contains(error_of(ingest, connection, "t", infinite, "replace"), "infinite dates")
     assert rows(connection, "SELECT count(*) FROM t") == [(9,)]
     assert ingest(connection, "T", data, "create_append") == 3
     assert rows(connection, "SELECT count(*) FROM t") == [(12,)]
-    late = [pyarrow.record_batch({"n": pyarrow.array([0], pyarrow.time64("us"))}), *too_fine.to_batches()]
+    late = [pyarrow.record_batch({"n": pyarrow.array([0], pyarrow.date32())}), *infinite.to_batches()]
     contains(error_of(ingest, connection, "t", pyarrow.Table.from_batches(late), "replace"), "t was not replaced")
     assert rows(connection, "SELECT count(*) FROM t") == [(12,)]
     rows(connection, "CREATE TABLE tiered WITH ('table.datalake.enabled' = true) AS SELECT 1 AS n")
@@ -216,6 +216,13 @@ def large_frames(connection, _):
     data = pyarrow.table({"f": [1 / 3], "v": [[1 / 3, 1.0, 2.0]], "wait": [datetime.timedelta(days=2, milliseconds=500)]})
     assert ingest(connection, "narrow", data, "append") == 1
     assert rows(connection, "SELECT f = (1 / 3)::FLOAT, v[1] = f, wait FROM narrow") == [(True, True, "48:00:00.5")]
+    # A data frame is rounded like a computed value, except in a key.
+    data = pyarrow.table({"at": [datetime.datetime.fromisoformat("2030-01-02 03:04:05.678901")], "price": [0.1 + 0.2]})
+    rows(connection, 'CREATE TABLE rounded ("at" TIMESTAMP(3), price DECIMAL(8, 2))')
+    assert ingest(connection, "rounded", data, "append") == 1
+    assert rows(connection, 'SELECT "at"::VARCHAR, price::VARCHAR FROM rounded') == [("2030-01-02 03:04:05.678", "0.30")]
+    rows(connection, 'CREATE TABLE exact_keys ("at" TIMESTAMP(3) PRIMARY KEY, price DECIMAL(8, 2))')
+    contains(error_of(ingest, connection, "exact_keys", data, "append"), "fractional digits")
 
 
 def updates(connection, client):
