@@ -188,10 +188,11 @@ class ColumnarSource final : public load::RowSource {
 
  private:
   Status note_zeros(const std::shared_ptr<arrow::Array>& array, const model::DataType& type,
-                    const std::string& column) {
+                    const model::Column& column) {
     if (!model::is_number(type.root) && !type.is_nested()) return {};
     return sql::for_each_text(array, [&](std::string_view text) {
-      if (!contains(context_.options.cells.nulls, text)) context_.notices.note_zeros(text, type, column);
+      if (!contains(context_.options.cells.nulls, text))
+        context_.notices.note_zeros(text, type, column.name, &column.type);
     });
   }
 
@@ -205,7 +206,7 @@ class ColumnarSource final : public load::RowSource {
       const auto first =
           [&](const std::shared_ptr<arrow::Array>& array,
               const model::DataType& type) -> Result<std::optional<std::vector<format::Value>>> {
-        STROM_TRY(note_zeros(array, type, columns[*at].name));
+        STROM_TRY(note_zeros(array, type, columns[*at]));
         if (context_.options.json_as_text) return scalars_as_text(array, type);
         return std::optional<std::vector<format::Value>>();
       };

@@ -7,7 +7,7 @@
 #include "coordinator/lake/rules.h"
 #include "coordinator/validation.h"
 #include "coordinator/validation_rules.h"
-#include "model/lake_layout.h"
+#include "model/column_roles.h"
 #include "model/names.h"
 #include "model/schema_mapping.h"
 
@@ -22,27 +22,6 @@ template <class... Args>
 Error refuse_alter(const TablePath& path, fmt::format_string<Args...> format, Args&&... args) {
   return make_error(ErrorCode::kInvalidAlterTable, "cannot alter table {}: {}", path,
                     fmt::format(format, std::forward<Args>(args)...));
-}
-
-// Why only the column's comment may change, if that is so.
-std::optional<std::string_view> fixed_column_role(const model::TableInfo& table, const std::string& name) {
-  if (model::contains(table.partition_keys, name)) return "a partition key";
-  if (model::contains(table.schema.primary_key(), name)) return "part of the primary key";
-  if (model::contains(table.bucket_keys, name)) return "part of the bucket key";
-  if (model::contains(table.schema.auto_increment_columns(), name)) return "the auto-increment column";
-  if (table.options.merge_version_column == name) return "the version column of the merge engine";
-  if (table.options.kv_ttl_time_column == name) return "the time column of the row TTL";
-  return std::nullopt;
-}
-
-// The property that would be invalid without a column of this name.
-std::optional<std::string_view> property_naming(const model::TableInfo& table, const std::string& name) {
-  if (model::contains(table.options.statistics.columns, name)) return model::kStatisticsColumnsKey;
-  for (const auto& [key, value] : table.custom_properties) {
-    if (key.starts_with("schema.watermark.") && key.ends_with(".rowtime") && value == name) return key;
-  }
-  const auto layout = model::LakeLayout::parse(table.properties);
-  return layout.ok() ? layout->option_naming(name) : std::nullopt;
 }
 
 // Applies changes, one at a time, to a copy of a table's columns.
@@ -130,14 +109,14 @@ class ColumnEditor {
   }
 
   Status check_changeable(const std::string& name) const {
-    const auto role = fixed_column_role(table_, name);
+    const auto role = model::fixed_column_role(table_, name);
     if (!role) return {};
     return refuse_alter(table_.path, "column '{}' is {}, so only its comment can change", name, *role);
   }
 
   Status check_removable(const std::string& name) const {
     STROM_TRY(check_changeable(name));
-    const auto key = property_naming(table_, name);
+    const auto key = model::property_naming(table_, name);
     if (!key) return {};
     return refuse_alter(table_.path, "column '{}' is named in the property '{}'; change that first", name,
                         *key);

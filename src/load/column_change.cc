@@ -1,13 +1,17 @@
 #include "load/column_change.h"
 
+#include <fmt/ranges.h>
+
 #include "admin/table_change.h"
 #include "async/wait_list.h"
-#include "base/contains.h"
 #include "base/display_text.h"
 #include "client/conditional_writer.h"
 #include "client/kv_scanner.h"
+#include "client/lake.h"
 #include "load/evolved_type.h"
 #include "model/column_fit.h"
+#include "model/column_roles.h"
+#include "model/lake_lineage.h"
 #include "model/schema_mapping.h"
 #include "model/sequence_groups.h"
 
@@ -17,6 +21,9 @@ using async::Deadline;
 using async::Task;
 
 namespace {
+
+// The first pass copies, and the last must find nothing left to copy.
+constexpr int kMaxCopyPasses = 4;
 
 // Returns the table once a server shows its new schema.
 Task<Result<model::TableInfo>> alter_and_await(client::Connection& connection, model::TableInfo table,
@@ -39,72 +46,124 @@ Task<Result<model::TableInfo>> alter_and_await(client::Connection& connection, m
                        table.path);
 }
 
-// Each row is written only if it is still as it was read, so that the copy undoes no other client's write.
-Status copy_rows(client::KvScanner& scanner, client::ConditionalWriter& writer, const model::TableInfo& table,
-                 const std::vector<std::string>& replaced, admin::Session& session) {
-  Error changed{ErrorCode::kInvalidTable, "another client has changed the table; stop its writers"};
-  if (scanner.table().schema_id != table.schema_id || writer.table().schema_id != table.schema_id)
-    return changed;
-  const std::vector<model::Column>& columns = table.schema.columns();
-  std::vector<std::pair<size_t, size_t>> copies;
-  for (const std::string& name : replaced) {
-    const auto from = table.schema.index_of(name);
-    const auto to = table.schema.index_of(model::successor_of(name));
-    if (!from || !to) return changed;
-    copies.emplace_back(*from, *to);
-  }
-  while (!scanner.finished()) {
-    const auto pages = STROM_TRY(session.run([&](Deadline until) { return scanner.poll(until); }));
-    std::vector<client::ConditionalChange> changes;
-    for (const client::KvRows& page : pages) {
-      std::vector<format::RowValue> rows = STROM_TRY(page.decode());
-      for (format::RowValue& stored : rows) {
-        format::RowValue row = stored;
-        for (const auto& [from, to] : copies)
-          row.fields[to] =
-              STROM_TRY(evolved_value(stored.fields[from], columns[from].type, columns[to].type));
-        if (row != stored) changes.push_back({.row = std::move(row), .expected = std::move(stored)});
-      }
-    }
-    STROM_TRY(session.run([&](Deadline until) { return writer.write_all(std::move(changes), until); }));
-  }
-  STROM_TRY(session.run([&](Deadline until) { return writer.flush(until); }));
-  return writer.totals().skipped > 0 ? Status(changed) : Status();
-}
+// Copies the replaced columns of a primary-key table to their successors. It knows them by position, which
+// the renames keep.
+class ColumnCopy {
+ public:
+  // The table has the successors. `replaced` and the session outlive the copy.
+  ColumnCopy(model::TableInfo table, const std::vector<std::string>& replaced, admin::Session& session)
+      : table_(std::move(table)), replaced_(replaced), session_(session) {}
 
-Status fill_successors(const model::TableInfo& table, const std::vector<std::string>& replaced,
-                       admin::Session& session) {
-  client::ConditionalOptions options;
-  for (const model::Column& column : table.schema.columns()) options.checked.push_back(column.name);
-  const auto writer = STROM_TRY(session.run([&](Deadline until) {
-    return client::ConditionalWriter::open(session.connection(), table.path, options, until);
-  }));
-  const auto scanner = session.run([&](Deadline until) {
-    return client::KvScanner::open(session.connection(), table.path, {.page_bytes = 256 << 10}, until);
-  });
-  const Status copied =
-      scanner.ok() ? copy_rows(**scanner, *writer, table, replaced, session) : Status(scanner.error());
-  if (scanner.ok()) session.run([&](Deadline) { return (*scanner)->close(); });
-  session.run([&](Deadline) { return writer->close(); });
-  if (copied.ok()) return {};
-  return reword(
-      copied.error(),
-      "failed to copy column {}: {}. It is unchanged, and nothing was loaded; repeat the command, or "
-      "drop the column {}",
-      replaced[0], copied.error().message, model::successor_of(replaced[0]));
+  // Each row is written only if it is still as it was read, so that the copy undoes no other client's write.
+  Status fill() {
+    client::ConditionalOptions options;
+    for (const model::Column& column : table_.schema.columns()) options.checked.push_back(column.name);
+    const auto writer = STROM_TRY(session_.run([&](Deadline until) {
+      return client::ConditionalWriter::open(session_.connection(), table_.path, options, until);
+    }));
+    const Status copied = copy_until_complete(*writer);
+    session_.run([&](Deadline) { return writer->close(); });
+    return copied;
+  }
+
+  // Fails if a row's successors differ from the columns that they replace.
+  Status verify() { return STROM_TRY(scan(nullptr)) == 0 ? Status() : Status(changed()); }
+
+ private:
+  static Error changed() {
+    return {ErrorCode::kInvalidTable, "another client has changed the table; stop its writers"};
+  }
+
+  Status copy_until_complete(client::ConditionalWriter& writer) {
+    if (writer.table().schema_id != table_.schema_id) return changed();
+    for (int pass = 0; pass < kMaxCopyPasses; ++pass) {
+      if (STROM_TRY(scan(&writer)) == 0) return {};
+      STROM_TRY(session_.run([&](Deadline until) { return writer.flush(until); }));
+    }
+    return changed();
+  }
+
+  // Returns the number of rows with an outdated successor. They are corrected if there is a writer.
+  Result<size_t> scan(client::ConditionalWriter* writer) {
+    const auto scanner = STROM_TRY(session_.run([&](Deadline until) {
+      return client::KvScanner::open(session_.connection(), table_.path, {.page_bytes = 256 << 10}, until);
+    }));
+    Result<size_t> outdated = scan_rows(*scanner, writer);
+    session_.run([&](Deadline) { return scanner->close(); });
+    return outdated;
+  }
+
+  Result<size_t> scan_rows(client::KvScanner& scanner, client::ConditionalWriter* writer) {
+    const std::vector<model::Column>& columns = table_.schema.columns();
+    if (scanner.columns().size() != columns.size() ||
+        model::changes_layout(table_.schema, scanner.table().schema))
+      return changed();
+    std::vector<std::pair<size_t, size_t>> copies;
+    for (const std::string& name : replaced_) {
+      const auto from = table_.schema.index_of(name);
+      const auto to = table_.schema.index_of(model::successor_of(name));
+      if (!from || !to) return changed();
+      copies.emplace_back(*from, *to);
+    }
+    size_t outdated = 0;
+    while (!scanner.finished()) {
+      const auto pages = STROM_TRY(session_.run([&](Deadline until) { return scanner.poll(until); }));
+      std::vector<client::ConditionalChange> changes;
+      for (const client::KvRows& page : pages) {
+        std::vector<format::RowValue> rows = STROM_TRY(page.decode());
+        for (format::RowValue& stored : rows) {
+          format::RowValue row = stored;
+          for (const auto& [from, to] : copies) {
+            row.fields[to] =
+                STROM_TRY(evolved_value(stored.fields[from], columns[from].type, columns[to].type));
+          }
+          if (row != stored) changes.push_back({.row = std::move(row), .expected = std::move(stored)});
+        }
+      }
+      outdated += changes.size();
+      if (writer == nullptr) continue;
+      STROM_TRY(session_.run([&](Deadline until) { return writer->write_all(std::move(changes), until); }));
+    }
+    return outdated;
+  }
+
+  const model::TableInfo table_;
+  const std::vector<std::string>& replaced_;
+  admin::Session& session_;
+};
+
+// The copy reads only the servers' rows. A partition can expire at any time, and its rows stay in the lake.
+Task<Result<bool>> lake_may_have_more_rows(client::Connection& connection, model::TableInfo table,
+                                           Deadline deadline) {
+  if (table.options.lake_enabled && table.is_partitioned()) co_return true;
+  client::LakeClient lake(connection);
+  const auto record = STROM_CO_TRY(co_await lake.readable_record(table, deadline));
+  // A disabled lake shows its rows again once it is enabled.
+  co_return model::has_lake_only_rows(record.node, false) ||
+      (table.is_partitioned() && record.node.latest() != nullptr);
 }
 
 }  // namespace
 
-Status check_retype(const model::TableInfo& table, const model::Column& column, const model::DataType& type) {
+Status check_retype(const model::TableInfo& table, const model::Column& column, const model::DataType& type,
+                    admin::Session& session) {
   const auto refuse = [&](std::string_view reason) {
     return make_error(ErrorCode::kInvalidTable, "--evolve cannot change column {} from {} to {}, because {}",
                       excerpt(column.name), column.type, type, reason);
   };
-  if (contains(table.schema.primary_key(), column.name) || contains(table.partition_keys, column.name) ||
-      contains(table.bucket_keys, column.name))
-    return refuse("it is part of a key; create a new table");
+  if (const auto role = model::fixed_column_role(table, column.name))
+    return refuse(fmt::format("it is {}; create a new table", *role));
+  if (table.options.lake_enabled) {
+    client::LakeClient lake(session.connection());
+    const auto status =
+        STROM_TRY(session.run([&](Deadline until) { return lake.status(table.path, until); }));
+    if (!status.builtin)
+      return refuse(
+          "with strom.lake.tiering=external a lake table can only gain columns; create a new table");
+  }
   if (model::is_widening(column.type, type)) return {};
+  if (const auto key = model::property_naming(table, column.name))
+    return refuse(fmt::format("it is named in the property '{}'; change that first", *key));
   if (!column.type.nullable) return refuse("it is NOT NULL; remove that with `strom table alter`");
   if (table.options.merge_engine || table.options.kv_ttl ||
       table.properties.contains(model::kSequenceGroupsKey))
@@ -113,7 +172,13 @@ Status check_retype(const model::TableInfo& table, const model::Column& column, 
   const model::Column* left = table.schema.find(model::successor_of(column.name));
   if (left != nullptr && !model::same_value_type(left->type, type))
     return refuse(fmt::format("an interrupted change has left the column {}; drop it", excerpt(left->name)));
-  return {};
+  const auto ask_lake = [&](Deadline until) {
+    return lake_may_have_more_rows(session.connection(), table, until);
+  };
+  if (!table.has_primary_key() || !STROM_TRY(session.run(ask_lake))) return {};
+  return refuse(
+      "rows that only the lake has, such as those of expired partitions, would be null in it; rebuild the "
+      "table with CREATE OR REPLACE TABLE … AS SELECT");
 }
 
 // One ALTER TABLE cannot use a name twice, so a replacement takes three.
@@ -143,9 +208,24 @@ Result<model::TableInfo> change_columns(model::TableInfo table, const model::Sch
         [&](Deadline until) { return alter_and_await(session.connection(), table, changes, until); });
   };
   table = STROM_TRY(alter(first));
-  if (table.has_primary_key() && !replaced.empty()) STROM_TRY(fill_successors(table, replaced, session));
+  const bool copies = table.has_primary_key() && !replaced.empty();
+  ColumnCopy copy(table, replaced, session);
+  if (const Status copied = copies ? copy.fill() : Status(); !copied.ok()) {
+    return reword(copied.error(),
+                  "failed to copy column {}: {}. It is unchanged, and nothing was loaded; repeat the "
+                  "command, or drop the column {}",
+                  replaced[0], copied.error().message, model::successor_of(replaced[0]));
+  }
   table = STROM_TRY(alter(set_aside));
-  return alter(take_over);
+  table = STROM_TRY(alter(take_over));
+  const Status verified = copies ? copy.verify() : Status();
+  if (verified.ok()) return table;
+  std::vector<std::string> pairs;
+  for (const auto& [name, aside] : set_aside.rename) pairs.push_back(fmt::format("{} from {}", name, aside));
+  return reword(verified.error(),
+                "failed to verify the replaced columns: {}. Nothing was loaded, and recent writes may be "
+                "only in the old columns; set {} with SQL's UPDATE, then repeat the command",
+                verified.error().message, fmt::join(pairs, ", "));
 }
 
 }  // namespace strom::load

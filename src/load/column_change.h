@@ -5,8 +5,10 @@
 
 namespace strom::load {
 
-// Fails with kInvalidTable, and says why, if the column cannot get this type.
-Status check_retype(const model::TableInfo& table, const model::Column& column, const model::DataType& type);
+// Fails with kInvalidTable, and says why, if the column cannot get this type. Other errors are those of
+// requests.
+Status check_retype(const model::TableInfo& table, const model::Column& column, const model::DataType& type,
+                    admin::Session& session);
 
 // `target` has the table's columns, with types that check_retype() has accepted, followed by new ones. Widens
 // or replaces the columns that differ, and returns the changed table. No stored value is lost, whenever it

@@ -41,8 +41,7 @@ class CsvSource final : public RowSource {
       if (is_null_cell(cell, column.type, rules)) continue;
       auto value = text::parse_cell(cell.text, column.type, rules, context_.notices.rounded_time);
       if (!value.ok()) {
-        if (column.type.is_nested() || (model::is_number(column.type.root) && is_any_number(cell.text)))
-          context_.notices.misfit = column.name;
+        if (may_evolve(cell.text, column.type)) context_.notices.misfit = column.name;
         return in_context(value.error(), "column {}", column.name);
       }
       context_.notices.note_zeros(cell.text, column.type, column.name);
@@ -62,7 +61,11 @@ class CsvSource final : public RowSource {
   std::optional<double> progress() const override { return text_->progress(); }
 
  private:
-  bool is_any_number(std::string_view cell) const {
+  // Whether --evolve may let a column take a cell that it has refused.
+  bool may_evolve(std::string_view cell, const model::DataType& type) const {
+    if (!model::is_number(type.root)) return type.is_nested();
+    if (model::is_integer(type.root) && !text::doubt_about_integer(cell, context_.options.cells).empty())
+      return false;
     bool rounded = false;
     return text::parse_cell(cell, model::DataType::float64(), context_.options.cells, rounded).ok() &&
            !text::is_common_null_text(cell);

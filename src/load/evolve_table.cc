@@ -5,11 +5,16 @@
 #include "base/contains.h"
 #include "base/display_text.h"
 #include "client/row_mapping.h"
+#include "client/written_columns.h"
 #include "load/column_change.h"
 #include "load/evolved_type.h"
+#include "load/load_file.h"
 #include "load/row_check.h"
 #include "model/column_fit.h"
+#include "model/mirror_guard.h"
+#include "model/number_types.h"
 #include "model/schema_mapping.h"
+#include "model/sequence_groups.h"
 #include "model/table_index.h"
 #include "text/progress.h"
 
@@ -23,7 +28,27 @@ struct InputSurvey {
   std::set<std::string> misfits;  // These columns have refused a value that another type may hold.
   Status first_misfit;
   Status first_error;  // No other type resolves it.
+  // By integer column, the first refusal of a text such as 1.500, which a DOUBLE would take and may corrupt.
+  std::map<std::string, Error> doubts;
 };
+
+// It looks at all cells, since a row's error names only the first.
+void note_doubts(const InputSet& input, const RowSource& source, const model::Schema& schema,
+                 InputSurvey& survey) {
+  const std::optional<CsvRecord> record = source.csv_record();
+  const text::CellRules& rules = input.arguments().read.cells;
+  for (size_t i = 0; record && i < record->positions.size(); ++i) {
+    if (!record->positions[i]) continue;
+    const model::Column& column = schema.columns()[*record->positions[i]];
+    const text::CsvCell& cell = record->cells[i];
+    if (!model::is_integer(column.type.root) || is_null_cell(cell, column.type, rules)) continue;
+    const std::string_view doubt = text::doubt_about_integer(cell.text, rules);
+    if (doubt.empty() || survey.doubts.contains(column.name)) continue;
+    survey.doubts.emplace(column.name,
+                          in_context(text::unexpected_cell(cell.text, column.type, doubt), "{}: column {}",
+                                     input.place_text(source.file_index(), source.position()), column.name));
+  }
+}
 
 Result<InputSurvey> survey_input(const InputSet& input, const model::TableInfo& table,
                                  const std::vector<std::string>& chosen) {
@@ -49,6 +74,7 @@ Result<InputSurvey> survey_input(const InputSet& input, const model::TableInfo& 
     const Result<format::RowValue> row = source.row();
     const Result<size_t> fits = row.ok() ? check.check(*row, survey.notices) : Result<size_t>(row.error());
     if (fits.ok()) continue;
+    note_doubts(input, source, table.schema, survey);
     Status& error = survey.notices.misfit ? survey.first_misfit : survey.first_error;
     if (error.ok()) error = in_place(fits.error());
     if (auto misfit = std::exchange(survey.notices.misfit, std::nullopt))
@@ -60,8 +86,9 @@ Result<InputSurvey> survey_input(const InputSet& input, const model::TableInfo& 
 class EvolutionPlan {
  public:
   // The arguments outlive the plan.
-  EvolutionPlan(const InputSet& input, const model::TableInfo& table, const std::vector<std::string>& chosen)
-      : input_(input), table_(table), chosen_(chosen), columns_(table.schema.columns()) {}
+  EvolutionPlan(const InputSet& input, const model::TableInfo& table, const std::vector<std::string>& chosen,
+                admin::Session& session)
+      : input_(input), table_(table), chosen_(chosen), session_(session), columns_(table.schema.columns()) {}
 
   // Returns the table's columns, some with other types, followed by the new ones.
   Result<model::Schema> make() {
@@ -72,8 +99,9 @@ class EvolutionPlan {
     while (true) {
       model::TableInfo planned = table_;
       planned.schema = STROM_TRY(schema());
-      const InputSurvey survey = STROM_TRY(survey_input(input_, planned, chosen_));
+      InputSurvey survey = STROM_TRY(survey_input(input_, planned, chosen_));
       if (STROM_TRY(retype_columns(survey))) continue;
+      STROM_TRY(check_writable(planned));
       if (input_.arguments().read.skip_bad_rows) return planned.schema;
       // A stray text also keeps its column from changing for the other values, so it is the cause to report.
       STROM_TRY(survey.first_error);
@@ -82,7 +110,52 @@ class EvolutionPlan {
     }
   }
 
+  // Returns the warnings of inference for the new and retyped columns. Call it after make().
+  std::vector<std::string> warnings() const {
+    std::vector<std::string> all;
+    for (const model::Column& field : fields_) {
+      const std::optional<size_t> at = matcher_.find(field.name);
+      if (at ? columns_[*at].type == table_.schema.columns()[*at].type : !is_chosen(field)) continue;
+      if (const auto own = inferred_.type_warnings.find(field.name); own != inferred_.type_warnings.end())
+        all.insert(all.end(), own->second.begin(), own->second.end());
+      if (const auto padded = inferred_.padded_fractions.find(field.name);
+          padded != inferred_.padded_fractions.end())
+        all.push_back(padded_fraction_warning(field.name, padded->second, "load it into a STRING column"));
+    }
+    return all;
+  }
+
  private:
+  bool is_chosen(const model::Column& field) const {
+    return chosen_.empty() || contains(chosen_, field.name);
+  }
+
+  // Returns the error with which the writer or the servers would refuse the load, whatever its rows.
+  Status check_writable(const model::TableInfo& planned) const {
+    if (table_.options.ingest_read_only) return model::read_only_refusal(table_.path);
+    if (!table_.has_primary_key()) return check_appended_columns(planned, chosen_);
+    const auto written = STROM_TRY(client::WrittenColumns::make(planned, chosen_));
+    // A replacement leaves an old column, which --columns does not name.
+    const bool replaces = !std::ranges::equal(
+        table_.schema.columns(), std::span(columns_).first(table_.schema.columns().size()),
+        [](const model::Column& old, const model::Column& now) {
+          return model::same_value_type(old.type, now.type) || model::is_widening(old.type, now.type);
+        });
+    if (chosen_.empty() || (written.left_out.empty() && !replaces)) return {};
+    const bool takes_not_null = table_.options.merge_engine == model::MergeEngine::kAggregation ||
+                                table_.properties.contains(model::kSequenceGroupsKey);
+    for (const model::Column& column : table_.schema.columns()) {
+      if (column.type.nullable || contains(table_.schema.primary_key(), column.name) ||
+          contains(table_.schema.auto_increment_columns(), column.name) ||
+          (takes_not_null && is_chosen(column)))
+        continue;
+      return make_error(ErrorCode::kInvalidTargetColumn,
+                        "column {} is NOT NULL, so this partial update is not supported; omit --columns",
+                        column.name);
+    }
+    return {};
+  }
+
   Result<model::Schema> schema() const {
     model::SchemaBuilder builder;
     for (const model::Column& column : columns_) builder.column(column.name, column.type);
@@ -97,12 +170,13 @@ class EvolutionPlan {
     for (const model::Column& field : fields_) {
       const bool known = matcher_.find(field.name).has_value();
       shares_column = shares_column || known;
-      if (known || (!chosen_.empty() && !contains(chosen_, field.name))) continue;
-      if (const model::Column* left = table_.schema.find(model::successor_of(field.name))) {
+      if (known || !is_chosen(field)) continue;
+      if (const auto at = matcher_.find(model::successor_of(std::string(text::trim_spaces(field.name))))) {
+        const std::string& left = table_.schema.columns()[*at].name;
         return make_error(ErrorCode::kInvalidTable,
                           "a change of column {0} was interrupted; finish it with `strom table alter {1} "
                           "--rename-column {2}={0}`",
-                          field.name, table_.path, left->name);
+                          left.substr(0, left.size() - model::successor_of("").size()), table_.path, left);
       }
       names.push_back(field.name);
       columns_.push_back(field);
@@ -116,23 +190,27 @@ class EvolutionPlan {
   }
 
   // Returns whether a type has changed.
-  Result<bool> retype_columns(const InputSurvey& survey) {
+  Result<bool> retype_columns(InputSurvey& survey) {
     bool changed = false;
     for (const model::Column& field : fields_) {
       const std::optional<size_t> position = matcher_.find(field.name);
       if (!position) continue;
       model::Column& column = columns_[*position];
       const bool misfit = survey.misfits.contains(column.name);
-      const bool zeros = survey.notices.leading_zeros.contains(column.name);
-      if (!misfit && !zeros) continue;
+      const std::set<std::string>& zeros = survey.notices.zero_paths[column.name];
+      if (!misfit && zeros.empty()) continue;
       model::DataType type = evolved_type(column.type, field.type, zeros);
       // Text is inferred as DOUBLE, but a DECIMAL column stays exact.
       if (const auto exact = inferred_.exact_types.find(field.name);
           exact != inferred_.exact_types.end() && column.type.root == model::TypeRoot::kDecimal)
         type = evolved_type(column.type, exact->second, zeros);
       if (model::same_value_type(type, column.type)) continue;
-      const Status allowed = check_retype(table_, table_.schema.columns()[*position], type);
-      if (!allowed.ok() && misfit && !input_.arguments().read.skip_bad_rows) return allowed.error();
+      if (const auto doubt = survey.doubts.find(column.name);
+          doubt != survey.doubts.end() && !holds_text(type) && !model::is_integer(type.root))
+        return doubt->second;
+      const Status allowed = check_retype(table_, table_.schema.columns()[*position], type, session_);
+      const bool is_needed = misfit && !input_.arguments().read.skip_bad_rows;
+      if (!allowed.ok() && (is_needed || allowed.code() != ErrorCode::kInvalidTable)) return allowed.error();
       if (!allowed.ok()) continue;  // The load warns of the lost zeros, or skips the rows.
       column.type = std::move(type);
       changed = true;
@@ -143,6 +221,7 @@ class EvolutionPlan {
   const InputSet& input_;
   const model::TableInfo& table_;
   const std::vector<std::string>& chosen_;
+  admin::Session& session_;
   const ColumnMatcher matcher_{table_.schema, {}, ColumnMatcher::Use::kChosen};
   std::vector<model::Column> columns_;  // These are the planned columns.
   std::vector<model::Column> fields_;   // These are the input's columns.
@@ -164,6 +243,9 @@ std::vector<std::string> describe_changes(const model::TableInfo& table, const m
       const std::string aside = model::replaced_name(target, column.name);
       lines.push_back(fmt::format("changing column {} from {} to {}; the old column remains as {}",
                                   column.name, old->type, column.type, aside));
+      lines.push_back(
+          fmt::format("warning: restart the table's writers; until then their values for {} go to {}",
+                      column.name, aside));
       if (!table.has_primary_key()) {
         lines.push_back(
             fmt::format("warning: a log's rows cannot be rewritten, so earlier rows are null in {0}, "
@@ -184,13 +266,15 @@ std::vector<std::string> describe_changes(const model::TableInfo& table, const m
 Result<std::optional<model::TableInfo>> evolve_table(const InputSet& input, const model::TableInfo& table,
                                                      const std::vector<std::string>& columns,
                                                      admin::Session& session) {
-  const Result<model::Schema> target = EvolutionPlan(input, table, columns).make();
+  EvolutionPlan plan(input, table, columns, session);
+  const Result<model::Schema> target = plan.make();
   if (!target.ok())
     return reword(target.error(), "{}. The table was not changed, and nothing was loaded",
                   target.error().message);
   const std::vector<std::string> changes = describe_changes(table, *target);
   if (changes.empty()) return std::optional(table);
   for (const std::string& line : changes) fmt::print(stderr, "{}\n", printable(line));
+  for (const std::string& warning : plan.warnings()) fmt::print(stderr, "warning: {}\n", printable(warning));
   if (!input.arguments().dry_run) return std::optional(STROM_TRY(change_columns(table, *target, session)));
   fmt::print(stderr, "the input fits {} after these changes; the dry run has made none\n", table.path);
   return std::optional<model::TableInfo>();

@@ -27,21 +27,35 @@ DataType evolved_number(const DataType& column, const DataType& field) {
 
 }  // namespace
 
-DataType evolved_type(const DataType& column, const DataType& field, bool keeps_zeros) {
+std::optional<std::string> part_path(const DataType& whole, const DataType& part) {
+  if (&whole == &part) return "";
+  const bool is_row = whole.root == TypeRoot::kRow;
+  for (size_t i = 0; i < (is_row ? whole.fields.size() : whole.children.size()); ++i) {
+    if (const auto rest = part_path(is_row ? whole.fields[i].type : whole.children[i], part))
+      return fmt::format("/{}{}", i, *rest);
+  }
+  return std::nullopt;
+}
+
+DataType evolved_type(const DataType& column, const DataType& field, const std::set<std::string>& zeros,
+                      const std::string& path) {
   if (model::is_number(column.root)) {
     if (model::is_number(field.root)) return evolved_number(column, field).with_nullable(column.nullable);
-    return keeps_zeros && field.root == TypeRoot::kString ? field.with_nullable(column.nullable) : column;
+    return zeros.contains(path) && field.root == TypeRoot::kString ? field.with_nullable(column.nullable)
+                                                                   : column;
   }
   DataType evolved = column;
   if (column.root != field.root) return evolved;
   for (size_t i = 0; i < evolved.children.size(); ++i)
-    evolved.children[i] = evolved_type(column.children[i], field.children[i], keeps_zeros);
+    evolved.children[i] =
+        evolved_type(column.children[i], field.children[i], zeros, fmt::format("{}/{}", path, i));
   for (const model::DataField& given : field.fields) {
     const auto found = std::ranges::find(evolved.fields, given.name, &model::DataField::name);
     if (found == evolved.fields.end()) {
       evolved.fields.push_back(given);
     } else {
-      found->type = evolved_type(found->type, given.type, keeps_zeros);
+      found->type = evolved_type(found->type, given.type, zeros,
+                                 fmt::format("{}/{}", path, found - evolved.fields.begin()));
     }
   }
   return evolved;

@@ -32,13 +32,14 @@ TEST(EvolvedType, IsStableAndKeepsStoredValues) {
     const DataType column = DataType::row({{"a", DataType::array(leaf)}});
     const DataType field =
         DataType::row({{"b", DataType::date()}, {"a", DataType::array(random_leaf_type(random))}});
-    const bool zeros = random() % 2 == 0;
+    std::set<std::string> zeros;
+    if (random() % 2 == 0) zeros.insert(part_path(column, column.fields[0].type.element()).value());
     const DataType evolved = evolved_type(column, field, zeros);
     SCOPED_TRACE(fmt::format("seed {}: {} becomes {}", seed, column, evolved));
     ASSERT_EQ(evolved_type(evolved, field, zeros), evolved);
     ASSERT_EQ(evolved.fields.size(), 2U);
     const DataType& evolved_leaf = evolved.fields[0].type.element();
-    ASSERT_TRUE(zeros || evolved_leaf.root != model::TypeRoot::kString || evolved_leaf == leaf);
+    ASSERT_TRUE(!zeros.empty() || evolved_leaf.root != model::TypeRoot::kString || evolved_leaf == leaf);
 
     const std::string number = std::to_string(static_cast<int>(random() % 200) - 100);
     format::ArrayValue stored;

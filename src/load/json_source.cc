@@ -67,7 +67,7 @@ class JsonSource final : public RowSource {
       return format::Value();
     if (!is_string && (wants_bytes || (wants_text && !options.json_as_text)))
       return text::unexpected_cell(text, type, "put it in quotes");
-    if (is_string) context_.notices.note_zeros(text, type, column_->name);
+    if (is_string) context_.notices.note_zeros(text, type, column_->name, &column_->type);
     return text::parse_cell(text, type, is_string ? options.cells : typed_, context_.notices.rounded_time);
   }
 

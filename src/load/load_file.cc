@@ -125,14 +125,19 @@ std::optional<size_t> server_partition_limit(admin::Session& session) {
   return parse_integer<size_t>(*found->value);
 }
 
-Status append_file(const InputSet& input, const model::TableInfo& table,
-                   const std::vector<std::string>& columns, admin::Session& session) {
+Status check_appended_columns(const model::TableInfo& table, const std::vector<std::string>& columns) {
   STROM_TRY(client::columns_of(table, columns));
   for (const model::Column& column : table.schema.columns()) {
     if (columns.empty() || column.type.nullable || contains(columns, column.name)) continue;
     return make_error(ErrorCode::kInvalidTargetColumn, "--columns must include {}, which is NOT NULL",
                       column.name);
   }
+  return {};
+}
+
+Status append_file(const InputSet& input, const model::TableInfo& table,
+                   const std::vector<std::string>& columns, admin::Session& session) {
+  STROM_TRY(check_appended_columns(table, columns));
   const auto writer = STROM_TRY(session.run([&](Deadline until) {
     return client::AppendWriter::open(session.connection(), table.path, writer_options_of(input, session),
                                       until);
@@ -223,10 +228,7 @@ Result<std::vector<model::Column>> columns_for_file(InputSet& input, const std::
   }
   for (const auto& [name, text] : notices.padded_fractions) {
     if (contains(key, name)) continue;
-    notices.warnings.push_back(
-        fmt::format("column {0} is a number, so '{1}' loses its trailing zero; if it is a version or a code, "
-                    "use --column to make it a STRING",
-                    excerpt(name), excerpt(text)));
+    notices.warnings.push_back(padded_fraction_warning(name, text, "use --column to make it a STRING"));
   }
   for (const std::string& warning : notices.warnings) fmt::print(stderr, "warning: {}\n", printable(warning));
   if (LoadHook* hook = input.arguments().hook) hook->warnings = notices.warnings;

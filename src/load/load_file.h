@@ -11,6 +11,8 @@
 
 namespace strom::load {
 
+// Fails unless `columns` is empty, or names only columns of the table, including all that are NOT NULL.
+Status check_appended_columns(const model::TableInfo& table, const std::vector<std::string>& columns);
 // `columns`, if not empty, are the only ones to read.
 Status append_file(const InputSet& input, const model::TableInfo& table,
                    const std::vector<std::string>& columns, admin::Session& session);

@@ -1,16 +1,15 @@
 #include "load/row_source.h"
 
 #include <algorithm>
-#include <tuple>
 
 #include <fmt/ranges.h>
 
 #include "base/contains.h"
 #include "base/display_text.h"
 #include "base/strings.h"
+#include "load/evolved_type.h"
 #include "model/column_fit.h"
 #include "model/number_types.h"
-#include "text/json_value.h"
 
 namespace strom::load {
 
@@ -28,16 +27,13 @@ void warn_once(LoadNotices& notices, std::string warning) {
 
 }  // namespace
 
-void LoadNotices::note_zeros(std::string_view text, const model::DataType& type, const std::string& column) {
-  if (model::is_number(type.root) && text::has_leading_zero(text) && !leading_zeros.contains(column))
-    leading_zeros[column] = excerpt(text);
-  if (!type.is_nested() || !text.contains('0') || !text.contains('"') || leading_zeros.contains(column))
-    return;
-  const Result<text::Json> json = text::parse_json(text, type);
-  if (!json.ok()) return;
-  std::ignore = text::value_from(*json, type, [&](std::string_view leaf, const model::DataType& of, bool) {
-    note_zeros(leaf, of, column);
-    return Result<format::Value>(format::Value(std::string(leaf)));
+void LoadNotices::note_zeros(std::string_view text, const model::DataType& type, const std::string& column,
+                             const model::DataType* whole) {
+  if (!type.is_nested() && !(model::is_number(type.root) && text::has_leading_zero(text))) return;
+  text::for_each_lost_zero(text, type, [&](std::string_view number, const model::DataType& part) {
+    if (!leading_zeros.contains(column)) leading_zeros[column] = excerpt(number);
+    if (auto path = part_path(whole != nullptr ? *whole : type, part))
+      zero_paths[column].insert(*std::move(path));
   });
 }
 
@@ -57,6 +53,12 @@ std::vector<std::string> writable_columns(const model::Schema& schema) {
     if (!contains(schema.auto_increment_columns(), column.name)) names.push_back(column.name);
   }
   return names;
+}
+
+std::string padded_fraction_warning(std::string_view column, std::string_view text, std::string_view remedy) {
+  return fmt::format(
+      "column {} is a number, so '{}' loses its trailing zero; if it is a version or a code, {}",
+      excerpt(column), excerpt(text), remedy);
 }
 
 std::string quantity_of(uint64_t count, std::string_view noun) {

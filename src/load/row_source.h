@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -51,14 +52,20 @@ struct LoadNotices {
   bool rounded_time = false;
   // By column, the first text whose leading zeros were lost.
   std::map<std::string, std::string> leading_zeros;
+  // By column, the parts of its type that lost leading zeros. See part_path().
+  std::map<std::string, std::set<std::string>> zero_paths;
+  // By inferred column, those of `warnings` that concern its type.
+  std::map<std::string, std::vector<std::string>> type_warnings;
   // By inferred column of numbers, the narrowest DECIMAL that holds its texts.
   std::map<std::string, model::DataType> exact_types;
   // A source sets this to the column's name if a new or retyped column may resolve its error. A caller that
   // goes on after the error resets it.
   std::optional<std::string> misfit;
 
-  // Call it for a text that was read as `type`, which is that of the column or of a part of it.
-  void note_zeros(std::string_view text, const model::DataType& type, const std::string& column);
+  // Call it for a text that was read as `type`. That is the column's type, or else refers into `*whole`,
+  // which is.
+  void note_zeros(std::string_view text, const model::DataType& type, const std::string& column,
+                  const model::DataType* whole = nullptr);
   // Adds the warnings of rounded times and lost zeros. Call it after the last record.
   void warn_of_changed_values(bool offers_evolve = false);
 };
@@ -107,6 +114,8 @@ class ColumnMatcher {
 
 // Returns the names of all columns but those whose values the servers assign.
 std::vector<std::string> writable_columns(const model::Schema& schema);
+// Returns the warning for an entry of LoadNotices::padded_fractions.
+std::string padded_fraction_warning(std::string_view column, std::string_view text, std::string_view remedy);
 // Returns "1 row" or "2 rows".
 std::string quantity_of(uint64_t count, std::string_view noun);
 // The form in which column names are compared if they differ.

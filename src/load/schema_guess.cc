@@ -165,6 +165,7 @@ std::vector<model::Column> SchemaGuess::columns(LoadNotices& notices) const {
   std::map<std::string, size_t> by_lower_name;
   for (size_t i = 0; i < origins_.size(); ++i) {
     Origin origin = origins_[i];
+    const auto earlier = std::ssize(notices.warnings);
     origin.add(text_type(i, notices), "the text files");
     columns.push_back({record_->members[i].name, without_unknown(origin.type)});
     if (const auto [first, added] = by_lower_name.try_emplace(to_lower(columns[i].name), i); !added) {
@@ -172,10 +173,12 @@ std::vector<model::Column> SchemaGuess::columns(LoadNotices& notices) const {
           fmt::format("columns {} and {} differ only in case; in SQL, the second has a suffix such as _1",
                       excerpt(columns[first->second].name), excerpt(columns[i].name)));
     }
-    if (origin.different.empty()) continue;
-    notices.warnings.push_back(
-        fmt::format("column {} is {} and {}, so it becomes {}; --column sets another type",
-                    excerpt(columns[i].name), origin.first, origin.different, columns[i].type));
+    if (!origin.different.empty()) {
+      notices.warnings.push_back(
+          fmt::format("column {} is {} and {}, so it becomes {}; --column sets another type",
+                      excerpt(columns[i].name), origin.first, origin.different, columns[i].type));
+    }
+    notices.type_warnings[columns[i].name].assign(notices.warnings.begin() + earlier, notices.warnings.end());
   }
   return columns;
 }

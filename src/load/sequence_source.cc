@@ -162,6 +162,7 @@ class SequenceSource final : public RowSource {
     notices_.headers_skipped += std::exchange(own.headers_skipped, 0);
     notices_.rounded_time = notices_.rounded_time || own.rounded_time;
     notices_.leading_zeros.merge(own.leading_zeros);
+    for (auto& [column, paths] : own.zero_paths) notices_.zero_paths[column].merge(paths);
   }
 
   const InputSet& input_;

@@ -2,6 +2,7 @@
 // meaning. Pure. Written down in docs/guides/loading-files.md.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -38,6 +39,12 @@ Result<std::string> normalize_number(std::string_view text, const CellRules& rul
 std::optional<std::string> plain_digits(std::string_view number);
 // Whether the text is a number such as 007 or -01.5, whose first zero is not stored.
 bool has_leading_zero(std::string_view text);
+// Visits each such number in a cell, with a reference to the part of `type` that stores it.
+void for_each_lost_zero(std::string_view text, const model::DataType& type,
+                        const std::function<void(std::string_view, const model::DataType&)>& visit);
+// Returns advice if the text, such as 1.500 or 1.23457E+15, may be a grouped or rounded integer. Otherwise
+// the result is empty.
+std::string_view doubt_about_integer(std::string_view text, const CellRules& rules);
 Result<format::Value> parse_number_cell(std::string_view text, const model::DataType& type,
                                         const CellRules& rules);
 // DATE, TIME and the timestamps. time_cell.cc

@@ -1,9 +1,12 @@
 // The numbers of cell_text.h.
 #include <algorithm>
+#include <tuple>
 
 #include "base/display_text.h"
 #include "base/parse_integer.h"
+#include "model/number_types.h"
 #include "text/cell_text.h"
+#include "text/json_value.h"
 #include "text/value_text.h"
 
 namespace strom::text {
@@ -98,6 +101,30 @@ bool has_leading_zero(std::string_view text) {
          text.find_first_not_of("0123456789.,eE+-") == std::string_view::npos;
 }
 
+void for_each_lost_zero(std::string_view text, const model::DataType& type,
+                        const std::function<void(std::string_view, const model::DataType&)>& visit) {
+  if (model::is_number(type.root) && has_leading_zero(text)) visit(text, type);
+  if (!type.is_nested() || !text.contains('0') || !text.contains('"')) return;
+  const Result<Json> json = parse_json(text, type);
+  if (!json.ok()) return;
+  std::ignore = value_from(*json, type, [&](std::string_view leaf, const model::DataType& of, bool) {
+    for_each_lost_zero(leaf, of, visit);
+    return Result<format::Value>(format::Value(std::string(leaf)));
+  });
+}
+
+std::string_view doubt_about_integer(std::string_view text, const CellRules& rules) {
+  if (rules.typed) return "";
+  text = trim_spaces(text);
+  if (!rules.decimal_comma && !rules.thousands_comma && is_grouped(text, '.'))
+    return "use --decimal-comma if the point separates thousands, else --thousands-comma";
+  if (text.find_first_of("eE") == std::string_view::npos) return "";
+  const Result<std::string> number = normalize_number(text, rules);
+  const std::optional<std::string> digits = number.ok() ? plain_digits(*number) : std::nullopt;
+  if (!digits || std::min(digits->find('.'), digits->size()) <= kSpreadsheetDigits) return "";
+  return "scientific notation has probably lost digits, so export the column in full";
+}
+
 Result<format::Value> parse_number_cell(std::string_view text, const model::DataType& type,
                                         const CellRules& rules) {
   if (!rules.decimal_comma) {
@@ -110,15 +137,8 @@ Result<format::Value> parse_number_cell(std::string_view text, const model::Data
   auto value = parse_value(floating || !digits ? *number : *digits, type);
   if (!digits) return value.ok() ? value : unexpected_cell(text, type);
   const bool integer = !floating && type.root != model::TypeRoot::kDecimal;
-  if (integer && !rules.typed && !rules.decimal_comma && !rules.thousands_comma && is_grouped(text, '.')) {
-    return unexpected_cell(text, type,
-                           "use --decimal-comma if the point separates thousands, else --thousands-comma");
-  }
-  if (integer && !rules.typed && text.find_first_of("eE") != std::string_view::npos &&
-      digits->size() > kSpreadsheetDigits) {
-    return unexpected_cell(text, type,
-                           "scientific notation has probably lost digits, so export the column in full");
-  }
+  if (const std::string_view doubt = integer ? doubt_about_integer(text, rules) : ""; !doubt.empty())
+    return unexpected_cell(text, type, doubt);
   if (value.ok()) return value;
   const size_t point = digits->find('.');
   if (!floating && point != std::string::npos &&

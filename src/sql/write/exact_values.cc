@@ -9,6 +9,7 @@
 #include "base/display_text.h"
 #include "base/strings.h"
 #include "columnar/arrow_status.h"
+#include "model/number_types.h"
 #include "sql/query_errors.h"
 #include "sql/write/arrow_values.h"
 #include "sql/write/assigned_values.h"
@@ -90,8 +91,9 @@ Result<Overridden> values_of_text(const arrow::Array& array, const DataType& typ
 struct Loss {
   bool allowed = false;
   bool allowed_for_floats = false;
-  bool rounded = false;       // A number has lost digits.
-  bool inexact_text = false;  // A time that was given as text has lost digits.
+  bool rounded = false;          // A number has lost digits.
+  bool inexact_text = false;     // A time that was given as text has lost digits.
+  std::string* zeros = nullptr;  // See exact_values().
 };
 
 // A DOUBLE fits a FLOAT if they are equal or have the same shortest text, as 0.1 does.
@@ -197,12 +199,23 @@ Status check_length(const format::Value& value, const DataType& type) {
   return make_error(kQueryInvalid, "'{}' is too long for {}", excerpt(text), type);
 }
 
+Status note_lost_zeros(const ArrayPointer& array, const DataType& type, std::string& first) {
+  if (!first.empty() || (!model::is_number(type.root) && !type.is_nested())) return {};
+  return for_each_text(array, [&](std::string_view cell) {
+    text::for_each_lost_zero(cell, type, [&](std::string_view number, const DataType&) {
+      if (first.empty()) first = number;
+    });
+  });
+}
+
 Result<std::vector<format::Value>> checked_values(const ArrayPointer& array, const DataType& type, bool utc,
                                                   Loss& loss) {
   bool rounded = false;
-  auto values = STROM_TRY(arrow_values(array, type, {}, rounded, [&](const auto& plain, const DataType& as) {
-    return convert_exactly(*plain, as, utc, loss);
-  }));
+  auto values = STROM_TRY(arrow_values(
+      array, type, {}, rounded, [&](const ArrayPointer& plain, const DataType& as) -> Result<Overridden> {
+        if (loss.zeros != nullptr) STROM_TRY(note_lost_zeros(plain, as, *loss.zeros));
+        return convert_exactly(*plain, as, utc, loss);
+      }));
   for (const format::Value& value : values) {
     if (value.is_null()) continue;
     STROM_TRY(text::check_storable(value, type, rounded));
@@ -224,11 +237,12 @@ bool holds_instants(const model::DataType& type) {
 }
 
 Result<std::vector<format::Value>> exact_values(const ArrayPointer& array, const DataType& type, bool utc,
-                                                Rounding* rounding) {
+                                                Rounding* rounding, std::string* lost_zeros) {
   // The precision of a time is checked after it was parsed, where it is no longer known to be a text.
   const bool is_text = arrow::is_string(array->type_id()) || array->type_id() == arrow::Type::STRING_VIEW;
   Loss loss{.allowed = rounding != nullptr && !rounding->only_floats && !is_text,
-            .allowed_for_floats = rounding != nullptr};
+            .allowed_for_floats = rounding != nullptr,
+            .zeros = lost_zeros};
   auto values = checked_values(array, type, utc, loss);
   if (loss.rounded && rounding != nullptr) rounding->happened = true;
   if (values.ok()) return values;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <memory>
+#include <string>
 #include <vector>
 
 #include <arrow/type_fwd.h>
@@ -24,8 +25,10 @@ struct Rounding {
 
 // Every value fits the type, except that it may be null. If `utc` is false, an instant must come with its
 // time zone. A text is never rounded, and without `rounding` nothing is. Errors are kQueryInvalid.
+// An empty `*lost_zeros` gets the first text, at any depth, whose leading zeros a number does not keep.
 Result<std::vector<format::Value>> exact_values(const std::shared_ptr<arrow::Array>& array,
                                                 const model::DataType& type, bool utc,
-                                                Rounding* rounding = nullptr);
+                                                Rounding* rounding = nullptr,
+                                                std::string* lost_zeros = nullptr);
 
 }  // namespace strom::sql

@@ -10,7 +10,6 @@
 #include "base/display_text.h"
 #include "columnar/arrow_status.h"
 #include "model/names.h"
-#include "model/number_types.h"
 #include "model/sequence_groups.h"
 #include "sql/query_errors.h"
 #include "sql/source_types.h"
@@ -110,17 +109,6 @@ bool RowConverter::names_stored_rows(size_t position) const {
   return plan_.action != WritePlan::Action::kInsert && contains(plan_.key, position);
 }
 
-Status RowConverter::warn_of_lost_zeros(const std::shared_ptr<arrow::Array>& array, size_t position) const {
-  const model::Column& column = plan_.table.schema.columns()[position];
-  if (!warn_ || !model::is_number(column.type.root)) return {};
-  return for_each_text(array, [&](std::string_view cell) {
-    if (!text::has_leading_zero(cell) || !warned_of_zeros_.insert(position).second) return;
-    warn_(
-        fmt::format("column {} holds numbers, so '{}' loses its leading zeros; a code needs a STRING column",
-                    column.name, excerpt(cell)));
-  });
-}
-
 Result<TableRows> RowConverter::convert(const arrow::RecordBatch& slice) const {
   const auto& columns = plan_.table.schema.columns();
   TableRows rows(static_cast<size_t>(slice.num_rows()),
@@ -136,8 +124,10 @@ Result<TableRows> RowConverter::convert(const arrow::RecordBatch& slice) const {
     auto array = slice.column(static_cast<int>(i));
     if (logical != nullptr)
       array = STROM_TRY(logical_input(array, column, *logical, contains(plan_.key, targets_[i])));
+    std::string zeros;
     auto values = i < written ? exact_values(array, column.type, utc_,
-                                             contains(plan_.key, targets_[i]) ? nullptr : &rounding)
+                                             contains(plan_.key, targets_[i]) ? nullptr : &rounding,
+                                             warn_ ? &zeros : nullptr)
                               : values_read(array, column.type);
     const size_t place = i < written ? targets_[i] : columns.size() + i - written;
     if (!values.ok()) return make_error(kQueryInvalid, "column {}: {}", column.name, values.error().message);
@@ -145,7 +135,11 @@ Result<TableRows> RowConverter::convert(const arrow::RecordBatch& slice) const {
       if (const Status made = make_canonical(*logical, (*values)[row]); !made.ok())
         return make_error(kQueryInvalid, "column {}: {}", column.name, made.error().message);
     }
-    STROM_TRY(warn_of_lost_zeros(array, targets_[i]));
+    if (!zeros.empty() && warned_of_zeros_.insert(targets_[i]).second) {
+      warn_(fmt::format(
+          "column {} holds numbers, so '{}' loses its leading zeros; a code needs a STRING column",
+          column.name, excerpt(zeros)));
+    }
     if (rounding.happened && warned_.insert(targets_[i]).second && warn_) {
       warn_(fmt::format("column {} is {}, so some of its new values lose their last digits", column.name,
                         column.type));

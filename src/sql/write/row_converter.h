@@ -34,7 +34,6 @@ class RowConverter {
       : plan_(plan), targets_(std::move(targets)), router_(std::move(router)), utc_(utc) {}
   Result<TableRows> convert(const arrow::RecordBatch& slice) const;
   Status check_nulls(const TableRows& rows, size_t position) const;
-  Status warn_of_lost_zeros(const std::shared_ptr<arrow::Array>& array, size_t position) const;
   bool names_stored_rows(size_t position) const;
 
   const WritePlan& plan_;

@@ -1,12 +1,18 @@
 """--evolve adds and retypes columns so that a later file fits, and keeps every stored value."""
 
+import itertools
+
 import pytest
 
 import test_load_files
+import wire
 from cli import failure, run, scan, strom, write
+from racing_relay import RacingRelay
+from server import Server
 
 tables = test_load_files.tables
 KEY = ["--primary-key", "id"]
+LAKE = ["--set", "table.datalake.enabled=true"]
 
 
 def rows_of(tables, table):
@@ -30,7 +36,9 @@ def test_a_log_keeps_earlier_values_in_the_old_columns(tables):
     table = tables.name()
     strom(tables.server, "table", "create", table, "--from", tables.file("a.csv", "id,price,zip\n1,10,12345\n"))
     path = tables.file("b.csv", "id,price,zip,note\n2,10.5,01234,x\n")
-    assert "earlier rows are null in price, and keep their values in price__old" in evolve(tables, "append", table, path)
+    said = evolve(tables, "append", table, path)
+    assert "earlier rows are null in price, and keep their values in price__old" in said
+    assert "restart the table's writers; until then their values for price go to price__old" in said
     first = {"id": 1, "price__old": 10, "zip__old": 12345, "price": None, "zip": None, "note": None}
     second = {"id": 2, "price__old": None, "zip__old": None, "price": 10.5, "zip": "01234", "note": "x"}
     assert rows_of(tables, table) == [first, second]
@@ -99,7 +107,9 @@ def test_a_refusal_names_the_options_that_load_the_rest(tables, name, content, a
     ("content", "cause"),
     [
         ("id,n,new\n2,1.5,a\n3,Total,b\n", "line 3: column n"),
-        ("id,n,new\n2.5,1,a\n", "part of a key"),
+        ("id,n,new\n2.5,1,a\n", "part of the primary key"),
+        ("id,n,new\n2,1.23457E+15,a\n", "scientific notation"),
+        ("id,n,new\n2,10.5,a\n3,1.500,b\n", "--thousands-comma"),
         ("id,__offset\n2,1\n", "is reserved"),
         ("a,b\n2,1\n", "shares no column"),
     ],
@@ -127,3 +137,94 @@ def test_a_failed_copy_keeps_the_column_and_can_be_repeated(tables):
     write(tables.server, "upsert", table, [{"id": 1, "n": 3}])
     evolve(tables, "upsert", table, path)
     assert rows_of(tables, table) == [{"id": 1, "n__old": 3, "n": 3}, {"id": 2, "n__old": None, "n": 0.5}]
+
+
+def assert_refused(tables, command, table, cause, *arguments):
+    """Neither the load nor its dry run accepts a fraction for `n`, and the table stays as it is."""
+    before, path = scan(tables.server, table), tables.file("n.csv", "id,n,day,new\n2,0.5,a,x\n")
+    for more in ([], ["--dry-run"]):
+        said = failure(tables.server, command, table, path, "--evolve", *arguments, *more)
+        assert cause in said and "The table was not changed" in said, said
+    assert scan(tables.server, table) == before
+
+
+@pytest.mark.parametrize(
+    ("command", "options", "arguments", "cause"),
+    [
+        ("upsert", ["--primary-key", "id,day", "--partition-by", "day", *LAKE], [], "CREATE OR REPLACE TABLE"),
+        ("append", ["--set", "table.statistics.columns=n"], [], "table.statistics.columns"),
+        ("append", [], ["--columns", "n"], "--columns must include id"),
+        ("upsert", KEY, ["--columns", "n"], "part of the primary key"),
+        ("upsert", KEY, ["--columns", "id,n,day,new"], "column day is NOT NULL"),
+    ],
+)
+def test_a_change_or_load_that_cannot_finish_is_refused_first(tables, command, options, arguments, cause):
+    table = filled(tables, ["id INT NOT NULL", "n INT", "day STRING NOT NULL"], [{"id": 1, "n": 7, "day": "a"}], *options)
+    assert_refused(tables, command, table, cause, *arguments)
+
+
+def test_a_read_only_table_is_not_changed(tables):
+    table = filled(tables, ["id INT", "n INT"], [{"id": 1, "n": 7}], *KEY)
+    strom(tables.server, "table", "alter", table, "--set", "table.ingest.read-only=true")
+    assert_refused(tables, "upsert", table, "table.ingest.read-only")
+
+
+def test_external_tiering_forbids_a_replacement(make_server):
+    own = test_load_files.Tables(make_server({"strom.lake.tiering": "external"}).start())
+    table = filled(own, ["id INT", "n INT"], [{"id": 1, "n": 7}], *LAKE)
+    assert_refused(own, "append", table, "strom.lake.tiering=external")
+
+
+@pytest.mark.parametrize("value", ["1.23457E+15", "1.500"])
+def test_a_doubtful_integer_never_becomes_a_double(tables, value):
+    table = filled(tables, ["id INT", "m INT", "n BIGINT"], [{"id": 1, "m": 1, "n": 7}])
+    assert "--evolve" not in failure(tables.server, "append", table, tables.file("d.csv", f"id,n\n2,{value}\n"))
+    path = tables.file("d.csv", f"id,m,n\n2,1,0.5\n3,0.5,{value}\n")  # The error of `m` hides that of `n`.
+    for more in ([], ["--skip-bad-rows"]):
+        assert "line 3: column n" in failure(tables.server, "append", table, path, "--evolve", *more)
+    assert rows_of(tables, table) == [{"id": 1, "m": 1, "n": 7}]
+
+
+def test_inference_warns_only_of_new_and_retyped_columns(tables):
+    table = tables.create(["id INT", "n INT", "kept STRING"])
+    path = tables.file("i.csv", "id,n,kept,version,day\n1,1.1,1.1,1.1,12/25/2024\n2,1.10,1.10,1.10,12/26/2024\n")
+    said = evolve(tables, "append", table, path)
+    assert "column version is a number, so '1.10'" in said and "column n is a number, so '1.10'" in said
+    assert "--date-format" in said and "column kept" not in said
+
+
+def test_an_interrupted_swap_is_found_under_another_spelling(tables):
+    table = tables.create(["id INT", "price__old INT", "price__rescaled DOUBLE"])
+    said = failure(tables.server, "append", table, tables.file("s.csv", "id,Price\n1,0.5\n"), "--evolve")
+    assert "--rename-column price__rescaled=price`" in said
+
+
+def test_a_leading_zero_retypes_only_its_own_field(tables):
+    stored = [{"id": 1, "user": {"zip": 1, "age": 2, "n": 3}}]
+    table = filled(tables, ["id INT", "user ROW<zip INT, age INT, n INT>"], stored, *KEY)
+    evolve(tables, "upsert", table, tables.file("z.json", '{"id": 2, "user": {"zip": "01234", "age": null, "n": "4"}}'))
+    users = [row["user"] for row in rows_of(tables, table)]
+    assert users == [{"zip": "1", "age": 2, "n": 3}, {"zip": "01234", "age": None, "n": 4}]
+
+
+def test_other_writes_are_copied_or_reported(tmp_path):
+    with Server(tmp_path) as server, RacingRelay(server) as relay:
+        own, keys = test_load_files.Tables(server.start()), itertools.count(2)
+        path = own.file("r.csv", "id,n\n0,0.5\n")
+        once, always, late = (filled(own, ["id INT", "n INT"], [{"id": 1, "n": 7}], *KEY, "--buckets", 1) for _ in range(3))
+
+        def insert(table):
+            return lambda: write(server, "upsert", table, [{"id": next(keys), "n": 8}])
+
+        relay.steps = [insert(once)]
+        evolve(own, "upsert", once, path)
+        assert [row["n"] for row in rows_of(own, once)] == [0.5, 7, 8]
+
+        relay.always = insert(always)
+        assert "stop its writers. It is unchanged" in failure(server, "upsert", always, path, "--evolve")
+        assert "n__old" not in rows_of(own, always)[0]
+
+        relay.reset()
+        relay.raced_keys, relay.steps = {wire.ALTER_TABLE}, [None, insert(late)]  # The second one is the first rename.
+        assert "set n from n__old" in failure(server, "upsert", late, path, "--evolve")
+        assert [row["n__old"] for row in rows_of(own, late)] == [7, 8]

@@ -47,6 +47,12 @@ def test_parquet_directories_and_sql_warn(tables, tmp_path):
     assert scan(tables.server, table) == [{"id": 1, "zip": 1234}] * 5
 
 
+@pytest.mark.parametrize(("kind", "value"), [("INT", "'01234'"), ("ARRAY<INT>", "['01234']"), ("ROW<c INT>", "{'c': '01234'}")])
+def test_sql_warns_at_any_depth(tables, kind, value):
+    table = tables.create(["id INT", f"zip {kind}"])
+    assert warnings_of(tables, "sql", "--write", f"INSERT INTO {table} VALUES (1, {value})") == 1
+
+
 def test_a_zero_that_is_kept_needs_no_warning(tables):
     path = tables.file("z.csv", "n,zip\n0,01234\n0.5,0\n-0.25,00\n")
     assert "warning" not in run(tables.server, "append", tables.create(["n DOUBLE", "zip STRING"]), path).stderr
