@@ -114,6 +114,8 @@ class ColumnCopy {
         for (format::RowValue& stored : rows) {
           format::RowValue row = stored;
           for (const auto& [from, to] : copies) {
+            // After the renames, writers fill only the successor.
+            if (writer == nullptr && stored.fields[from].is_null()) continue;
             row.fields[to] =
                 STROM_TRY(evolved_value(stored.fields[from], columns[from].type, columns[to].type));
           }
@@ -221,10 +223,10 @@ Result<model::TableInfo> change_columns(model::TableInfo table, const model::Sch
   const Status verified = copies ? copy.verify() : Status();
   if (verified.ok()) return table;
   std::vector<std::string> pairs;
-  for (const auto& [name, aside] : set_aside.rename) pairs.push_back(fmt::format("{} from {}", name, aside));
+  for (const auto& [name, aside] : set_aside.rename) pairs.push_back(fmt::format("{} with {}", name, aside));
   return reword(verified.error(),
                 "failed to verify the replaced columns: {}. Nothing was loaded, and recent writes may be "
-                "only in the old columns; set {} with SQL's UPDATE, then repeat the command",
+                "only in the old columns; compare {}, correct the rows that differ, and repeat the command",
                 verified.error().message, fmt::join(pairs, ", "));
 }
 

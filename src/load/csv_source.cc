@@ -56,6 +56,14 @@ class CsvSource final : public RowSource {
     return CsvRecord{cells_, positions_};
   }
 
+  std::vector<std::pair<size_t, text::CsvCell>> csv_cells() const override {
+    std::vector<std::pair<size_t, text::CsvCell>> cells;
+    for (size_t i = 0; i < std::min(positions_.size(), cells_.size()); ++i) {
+      if (positions_[i]) cells.emplace_back(*positions_[i], cells_[i]);
+    }
+    return cells;
+  }
+
   uint64_t position() const override { return line_; }
   bool ready() const override { return reader_.ready(); }
   std::optional<double> progress() const override { return text_->progress(); }

@@ -35,12 +35,9 @@ struct InputSurvey {
 // It looks at all cells, since a row's error names only the first.
 void note_doubts(const InputSet& input, const RowSource& source, const model::Schema& schema,
                  InputSurvey& survey) {
-  const std::optional<CsvRecord> record = source.csv_record();
   const text::CellRules& rules = input.arguments().read.cells;
-  for (size_t i = 0; record && i < record->positions.size(); ++i) {
-    if (!record->positions[i]) continue;
-    const model::Column& column = schema.columns()[*record->positions[i]];
-    const text::CsvCell& cell = record->cells[i];
+  for (const auto& [position, cell] : source.csv_cells()) {
+    const model::Column& column = schema.columns()[position];
     if (!model::is_integer(column.type.root) || is_null_cell(cell, column.type, rules)) continue;
     const std::string_view doubt = text::doubt_about_integer(cell.text, rules);
     if (doubt.empty() || survey.doubts.contains(column.name)) continue;
@@ -142,8 +139,16 @@ class EvolutionPlan {
           return model::same_value_type(old.type, now.type) || model::is_widening(old.type, now.type);
         });
     if (chosen_.empty() || (written.left_out.empty() && !replaces)) return {};
-    const bool takes_not_null = table_.options.merge_engine == model::MergeEngine::kAggregation ||
-                                table_.properties.contains(model::kSequenceGroupsKey);
+    const std::optional<model::MergeEngine> engine = table_.options.merge_engine;
+    if (engine && engine != model::MergeEngine::kAggregation) {
+      return make_error(ErrorCode::kInvalidTargetColumn,
+                        "the merge engine {} does not support partial updates; omit --columns",
+                        to_string(*engine));
+    }
+    const auto groups = STROM_TRY(model::sequence_groups(planned.properties, planned.schema));
+    STROM_TRY(
+        model::check_whole_groups(groups, planned.schema, {written.targets.begin(), written.targets.end()}));
+    const bool takes_not_null = engine || !groups.empty();
     for (const model::Column& column : table_.schema.columns()) {
       if (column.type.nullable || contains(table_.schema.primary_key(), column.name) ||
           contains(table_.schema.auto_increment_columns(), column.name) ||

@@ -166,6 +166,8 @@ class RowSource {
   // The record before it is parsed, valid until advance(). Nothing if it is no CSV record, or a malformed
   // one.
   virtual std::optional<CsvRecord> csv_record() const { return std::nullopt; }
+  // Returns the CSV cells of the current record, whatever its width, each with the position of its column.
+  virtual std::vector<std::pair<size_t, text::CsvCell>> csv_cells() const { return {}; }
   // Of the record or the error, in unit()s from 1; 0 if the whole file is at fault.
   virtual uint64_t position() const = 0;
   virtual std::string_view unit() const { return "line"; }

@@ -87,6 +87,13 @@ class SequenceSource final : public RowSource {
     return CsvRecord{cells_, positions_};
   }
 
+  std::vector<std::pair<size_t, text::CsvCell>> csv_cells() const override {
+    auto cells = open_->source->csv_cells();
+    for (const DirectoryColumn& directory : open_->directories)
+      cells.emplace_back(directory.position, directory.cell);
+    return cells;
+  }
+
   size_t file_index() const override { return index_; }
   uint64_t position() const override { return is_open() ? open_->source->position() : 0; }
   std::string_view unit() const override { return is_open() ? open_->source->unit() : "line"; }

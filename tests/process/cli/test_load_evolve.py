@@ -185,6 +185,20 @@ def test_a_doubtful_integer_never_becomes_a_double(tables, value):
     assert rows_of(tables, table) == [{"id": 1, "m": 1, "n": 7}]
 
 
+def test_a_short_row_hides_no_doubtful_integer(tables):
+    table = filled(tables, ["id INT", "n BIGINT", "note STRING"], [{"id": 1, "n": 7, "note": "a"}])
+    path = tables.file("d.csv", "id,n,note\n2,10.5,b\n3,1.500\n")
+    assert "line 3: column n" in failure(tables.server, "append", table, path, "--evolve", "--pad-rows")
+    assert rows_of(tables, table) == [{"id": 1, "n": 7, "note": "a"}]
+
+
+def test_a_partial_update_that_the_merge_engine_refuses_changes_nothing(tables):
+    table = filled(tables, ["id INT", "a INT", "b INT"], [{"id": 1, "a": 2, "b": 3}], *KEY, "--set", "table.merge-engine=first_row")
+    path = tables.file("p.csv", "id,a,new\n2,1,x\n")
+    assert "partial updates" in failure(tables.server, "upsert", table, path, "--evolve", "--columns", "id,a,new")
+    assert rows_of(tables, table) == [{"id": 1, "a": 2, "b": 3}]
+
+
 def test_inference_warns_only_of_new_and_retyped_columns(tables):
     table = tables.create(["id INT", "n INT", "kept STRING"])
     path = tables.file("i.csv", "id,n,kept,version,day\n1,1.1,1.1,1.1,12/25/2024\n2,1.10,1.10,1.10,12/26/2024\n")
