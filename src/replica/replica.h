@@ -405,6 +405,9 @@ class Replica : public std::enable_shared_from_this<Replica> {
   bool ahead_of_leader_ = false;
   bool closed_ = false;
   model::Offset leader_start_;
+  // The followers of a new leader take a few milliseconds, unless one of them is gone.
+  static constexpr async::Duration kCatchUpTime = std::chrono::seconds(5);
+  async::Instant catch_up_by_;
   model::LeaderEpochs epochs_;
   model::Offset high_watermark_;
   // In which it was learned. One that a start has read from a file promises nothing after a loss.

@@ -16,6 +16,7 @@ void Replica::begin_term() {
   match_.reset();
   watermark_epoch_ = record_matched_epoch(*this);
   leader_start_ = log_->end_offset();
+  catch_up_by_ = loop_.now() + kCatchUpTime;
   epochs_.begin({state_.leader_epoch, leader_start_}, state_.loss_epoch);
   STROM_CHECK(high_watermark_ <= leader_start_,
               "INV-1: bucket {} leads with high watermark {} past its end {}", bucket(), high_watermark_,

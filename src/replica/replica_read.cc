@@ -15,8 +15,6 @@ using model::Offset;
 namespace {
 
 constexpr size_t kScanReadBytes = 4 << 20;
-// The followers of a new leader take a few milliseconds, unless one of them is gone.
-constexpr async::Duration kCatchUpTime = std::chrono::seconds(5);
 
 Status check_projection(const model::TableBucket& bucket, model::LogFormat format, const FetchSpec& spec) {
   if (format != model::LogFormat::kArrow) {
@@ -48,19 +46,18 @@ Error Replica::not_caught_up() const {
 Task<Status> Replica::catch_up() {
   auto self = shared_from_this();
   const async::Deadline deadline = async::Deadline::after(loop_, kCatchUpTime);
-  STROM_CO_TRY(check_leads());
-  while (!has_caught_up() || (table_->is_topic() && !log_->transactions().is_known())) {
+  while (check_leads().ok() &&
+         (!has_caught_up() || (table_->is_topic() && !log_->transactions().is_known()))) {
     if (co_await moved_.wait(deadline) == async::WaitResult::kTimeout) co_return not_caught_up();
-    STROM_CO_TRY(check_leads());
   }
-  co_return Status();
+  co_return check_leads();
 }
 
 Task<Result<FetchAnswer>> Replica::fetch(FetchSpec spec) {
   auto self = shared_from_this();
   if (!serves_as_follower(spec)) STROM_CO_TRY(check_leads());
-  // A leader without followers only waits for its own disk, so its readers never get an earlier end.
-  if (!has_caught_up() && durability_->holds_commits() && decides_alone(state_))
+  // A leader without followers only waits for its own disk. If that fails, it serves the committed rows.
+  if (!has_caught_up() && durability_->holds_commits() && decides_alone(state_) && loop_.now() < catch_up_by_)
     STROM_CO_TRY(co_await catch_up());
   if (spec.project) STROM_CO_TRY(check_projection(bucket(), table_->options.log_format, spec));
   FetchAnswer answer{.high_watermark = high_watermark_,

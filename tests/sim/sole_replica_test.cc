@@ -47,7 +47,7 @@ class SoleReplicaRun {
   }
 
   // The high watermark's checkpoint is older than the crash, and commits wait for the disk after it.
-  void fetch_after_crash() {
+  void fetch_after_crash(bool disk_recovers) {
     EXPECT_TRUE(server_.start().ok());
     buckets_ = clients_.start(inspector_, false);
     world_.run_for(500ms);
@@ -58,14 +58,15 @@ class SoleReplicaRun {
     const model::Offset end = sim::run(world_, client.loop(), client.latest_offset(bucket)).value();
     EXPECT_GT(end, model::Offset(0));
     server_.crash(async::Crash::kProcess);
-    const async::Instant writable = world_.now() + 300ms;
+    const async::Instant writable = world_.now() + (disk_recovers ? 300ms : 3600s);
     server_.machine().disk_image().fails = [this, writable](std::string_view, const std::string& path) {
       return path.ends_with(".strom_isr_changes.tmp") && world_.now() < writable;
     };
     EXPECT_TRUE(server_.start().ok());
     std::optional<model::Offset> first;
     for (int attempt = 0; attempt < 100 && !first; ++attempt) first = fetch_watermark(bucket);
-    EXPECT_EQ(first, end);
+    EXPECT_TRUE(first && (disk_recovers ? *first == end : *first <= end));
+    server_.machine().disk_image().fails = nullptr;
     inspector_.close();
     EXPECT_TRUE(server_.stop().ok());
   }
@@ -181,9 +182,14 @@ TEST(SoleReplica, FirstFetchAfterACrashSeesAllRows) {
   set_up_logging();
   for (const uint64_t seed : seeds(8, 100)) {
     SCOPED_TRACE(run_again(seed));
-    SoleReplicaRun(seed).fetch_after_crash();
+    SoleReplicaRun(seed).fetch_after_crash(true);
     if (HasFailure()) return;
   }
+}
+
+TEST(SoleReplica, ServesCommittedRowsWhileItsDiskFails) {
+  set_up_logging();
+  SoleReplicaRun(1).fetch_after_crash(false);
 }
 
 }  // namespace
