@@ -38,7 +38,6 @@ void add_evolve_option(CLI::App& command, load::FileArguments& arguments) {
       .add_flag_callback("--evolve", evolve,
                          "Add the input's new columns to the table, and change the types of columns that "
                          "cannot hold its values.")
-      ->group("Input")
       ->excludes("--no-header");
 }
 
