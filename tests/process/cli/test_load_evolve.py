@@ -240,5 +240,5 @@ def test_other_writes_are_copied_or_reported(tmp_path):
 
         relay.reset()
         relay.raced_keys, relay.steps = {wire.ALTER_TABLE}, [None, insert(late)]  # The second one is the first rename.
-        assert "set n from n__old" in failure(server, "upsert", late, path, "--evolve")
+        assert "compare n with n__old" in failure(server, "upsert", late, path, "--evolve")
         assert [row["n__old"] for row in rows_of(own, late)] == [7, 8]
