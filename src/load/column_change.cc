@@ -8,6 +8,7 @@
 #include "client/conditional_writer.h"
 #include "client/kv_scanner.h"
 #include "client/lake.h"
+#include "client/replacements.h"
 #include "load/evolved_type.h"
 #include "model/column_fit.h"
 #include "model/column_roles.h"
@@ -145,6 +146,21 @@ Task<Result<bool>> lake_may_have_more_rows(client::Connection& connection, model
       (table.is_partitioned() && record.node.latest() != nullptr);
 }
 
+std::string shell_word(std::string_view text) {
+  std::string word = "'";
+  for (const char letter : text) word += letter == '\'' ? std::string("'\\''") : std::string(1, letter);
+  return word + "'";
+}
+
+// The copy does not reach the rows that are kept for an undo.
+Task<Result<bool>> undo_may_return_rows(client::Connection& connection, model::TablePath path,
+                                        Deadline deadline) {
+  const auto kept = co_await client::list_replacements(connection, std::move(path), deadline);
+  if (kept.code() == ErrorCode::kUnsupportedVersion) co_return false;
+  if (!kept.ok()) co_return kept.error();
+  co_return !kept->empty();
+}
+
 }  // namespace
 
 Status check_retype(const model::TableInfo& table, const model::Column& column, const model::DataType& type,
@@ -177,10 +193,19 @@ Status check_retype(const model::TableInfo& table, const model::Column& column, 
   const auto ask_lake = [&](Deadline until) {
     return lake_may_have_more_rows(session.connection(), table, until);
   };
-  if (!table.has_primary_key() || !STROM_TRY(session.run(ask_lake))) return {};
-  return refuse(
-      "rows that only the lake has, such as those of expired partitions, would be null in it; rebuild the "
-      "table with CREATE OR REPLACE TABLE … AS SELECT");
+  if (!table.has_primary_key()) return {};
+  if (STROM_TRY(session.run(ask_lake))) {
+    return refuse(
+        "rows that only the lake has, such as those of expired partitions, would be null in it; rebuild the "
+        "table with CREATE OR REPLACE TABLE … AS SELECT");
+  }
+  const auto ask_kept = [&](Deadline until) {
+    return undo_may_return_rows(session.connection(), table.path, until);
+  };
+  if (!STROM_TRY(session.run(ask_kept))) return {};
+  return refuse(fmt::format(
+      "the rows that an undo can return would be null in it; give them up with `strom table purge {}`",
+      table.path));
 }
 
 // One ALTER TABLE cannot use a name twice, so a replacement takes three.
@@ -213,16 +238,19 @@ Result<model::TableInfo> change_columns(model::TableInfo table, const model::Sch
   const bool copies = table.has_primary_key() && !replaced.empty();
   ColumnCopy copy(table, replaced, session);
   if (const Status copied = copies ? copy.fill() : Status(); !copied.ok()) {
-    return reword(copied.error(),
-                  "failed to copy column {}: {}. It is unchanged, and nothing was loaded; repeat the "
-                  "command, or drop the column {}",
-                  replaced[0], copied.error().message, model::successor_of(replaced[0]));
+    return reword(
+        copied.error(),
+        "failed to copy column {}: {}. It is unchanged, and nothing was loaded; correct that and repeat the "
+        "command, or drop the unfinished column with `strom table alter {} --set {}=true --drop-column {}`",
+        replaced[0], copied.error().message, table.path, model::kLayoutChangesKey,
+        shell_word(model::successor_of(replaced[0])));
   }
   table = STROM_TRY(alter(set_aside));
   table = STROM_TRY(alter(take_over));
   const Status verified = copies ? copy.verify() : Status();
   if (verified.ok()) return table;
   std::vector<std::string> pairs;
+  pairs.reserve(set_aside.rename.size());
   for (const auto& [name, aside] : set_aside.rename) pairs.push_back(fmt::format("{} with {}", name, aside));
   return reword(verified.error(),
                 "failed to verify the replaced columns: {}. Nothing was loaded, and recent writes may be "

@@ -2,6 +2,7 @@
 // row or an error, and health is not green while rows are unavailable (INV-13).
 #include <gtest/gtest.h>
 
+#include "async/sim_disk.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/file_faults.h"
 #include "tests/sim/seeds.h"

@@ -1,6 +1,7 @@
 """--evolve adds and retypes columns so that a later file fits, and keeps every stored value."""
 
 import itertools
+import shlex
 
 import pytest
 
@@ -163,6 +164,25 @@ def test_a_change_or_load_that_cannot_finish_is_refused_first(tables, command, o
     assert_refused(tables, command, table, cause, *arguments)
 
 
+def run_remedy(server, message):
+    strom(server, *shlex.split(message.split("`strom ")[-1].split("`")[0]))
+
+
+def test_the_remedy_of_a_failed_copy_drops_the_unfinished_column(tables):
+    table, path = filled(tables, ["id INT", "n BIGINT"], [{"id": 1, "n": 2**53 + 1}], *KEY), tables.file("f.csv", "id,n\n2,0.5\n")
+    run_remedy(tables.server, failure(tables.server, "upsert", table, path, "--evolve"))
+    assert rows_of(tables, table) == [{"id": 1, "n": 2**53 + 1}]
+
+
+def test_no_undo_returns_rows_that_the_copy_has_missed(tables):
+    table, path = filled(tables, ["id INT", "n INT"], [{"id": 1, "n": 7}], *KEY), tables.file("u.csv", "id,n\n2,0.5\n")
+    strom(tables.server, "sql", "--write", f"TRUNCATE {table}")
+    assert_refused(tables, "upsert", table, "the rows that an undo can return")
+    run_remedy(tables.server, failure(tables.server, "upsert", table, path, "--evolve"))
+    evolve(tables, "upsert", table, path)
+    assert rows_of(tables, table) == [{"id": 2, "n__old": None, "n": 0.5}]
+
+
 def test_a_read_only_table_is_not_changed(tables):
     table = filled(tables, ["id INT", "n INT"], [{"id": 1, "n": 7}], *KEY)
     strom(tables.server, "table", "alter", table, "--set", "table.ingest.read-only=true")
@@ -193,7 +213,8 @@ def test_a_short_row_hides_no_doubtful_integer(tables):
 
 
 def test_a_partial_update_that_the_merge_engine_refuses_changes_nothing(tables):
-    table = filled(tables, ["id INT", "a INT", "b INT"], [{"id": 1, "a": 2, "b": 3}], *KEY, "--set", "table.merge-engine=first_row")
+    first_row = ["--set", "table.merge-engine=first_row"]
+    table = filled(tables, ["id INT", "a INT", "b INT"], [{"id": 1, "a": 2, "b": 3}], *KEY, *first_row)
     path = tables.file("p.csv", "id,a,new\n2,1,x\n")
     assert "partial updates" in failure(tables.server, "upsert", table, path, "--evolve", "--columns", "id,a,new")
     assert rows_of(tables, table) == [{"id": 1, "a": 2, "b": 3}]
