@@ -1,6 +1,7 @@
 #include "capture.h"
 
 #include <algorithm>
+#include <set>
 
 #include "async/join.h"
 #include "base/contains.h"
@@ -13,6 +14,8 @@ namespace {
 
 constexpr int kCaptureAttempts = 10;
 constexpr size_t kConcurrentTableSurveys = 4;
+constexpr Millis kOverwritePollPause{2000};
+constexpr Millis kOverwritePatience = std::chrono::minutes(10);  // for all tables together
 
 // One checkpoint of the backup.
 struct ClusterState {
@@ -64,6 +67,54 @@ class StateCapture {
     return ClusterState{taken.checkpoint_time, *std::move(nodes), std::move(tables)};
   }
 
+  // Returns a state in which no pending table is in the middle of an overwrite, unless that takes too long.
+  Result<ClusterState> await_overwrites() {
+    const auto is_awaited = [&](const auto& entry) {
+      const model::Refill& refill = entry.second.info.refill;
+      return pending_.contains(entry.first) && refill.is_active() &&
+             refill.step != model::Refill::Step::kLost;
+    };
+    for (;; waited_ += kOverwritePollPause) {
+      ClusterState state = STROM_TRY(read_state());
+      if (waited_ >= kOverwritePatience || std::ranges::none_of(state.tables, is_awaited)) return state;
+      STROM_TRY(context_.hold.pause(kOverwritePollPause));
+    }
+  }
+
+  // Only a restore of the whole cluster can finish an overwrite.
+  Status check_settled(const ClusterState& before, const model::TableInfo& table) {
+    const auto earlier = before.tables.find(table.table_id);
+    const model::Refill& refill = table.refill;
+    const bool has_moved =
+        earlier != before.tables.end() && (earlier->second.info.refill.count != refill.count ||
+                                           earlier->second.info.refill.step != refill.step);
+    const bool may_end = refill.is_active() && refill.step != model::Refill::Step::kLost &&
+                         waited_ < kOverwritePatience && attempt_ < kCaptureAttempts;
+    if (has_moved || may_end)
+      return Error{ErrorCode::kLakeSnapshotNotExist, "it was overwritten during every attempt"};
+    if (refill.is_active()) {
+      context_.warnings.push_back(fmt::format(
+          "the copy has {} in the middle of an overwrite, so `strom table restore` cannot restore it",
+          table.path));
+    }
+    return {};
+  }
+
+  // Gives the place of each pending table that is gone to the table that now has its name.
+  void follow_names(const ClusterState& after) {
+    std::set<model::TablePath> names;
+    for (const auto& [id, path] : paths_) {
+      if (!after.tables.contains(id) && pending_.erase(id) > 0) names.insert(path);
+    }
+    for (const auto& [id, table] : after.tables) {
+      if (!names.contains(table.info.path)) continue;
+      if (captured_.subtrees.contains(id)) captured_.remove_table(id);  // It was a successor.
+      paths_[id] = table.info.path;
+      pending_[id] =
+          pin_failures_[id] = {ErrorCode::kLakeSnapshotNotExist, "it was replaced during every attempt"};
+    }
+  }
+
   // A failure counts only if the table still exists after the round.
   void pin_lakes(const ClusterState& before) {
     pin_failures_.clear();
@@ -78,24 +129,26 @@ class StateCapture {
     backup_copy::Checkpoint& checkpoint = captured_.checkpoint;
     checkpoint.time = after.time;
     if (attempt_ > 1) {
-      constexpr std::string_view kCounter = model::node_paths::kPartitionIdCounter;
-      backup_copy::set_counter(checkpoint.nodes, kCounter,
-                               STROM_TRY(backup_copy::counter_of(after.nodes, kCounter)));
+      for (const std::string_view counter :
+           {model::node_paths::kTableIdCounter, model::node_paths::kPartitionIdCounter})
+        backup_copy::set_counter(checkpoint.nodes, counter,
+                                 STROM_TRY(backup_copy::counter_of(after.nodes, counter)));
       checkpoint.nodes.merge(backup_copy::subtree(after.nodes, std::string(model::kFeaturesNode)));
-      std::erase_if(pending_, [&](const auto& entry) { return !after.tables.contains(entry.first); });
+      follow_names(after);
       return {};
     }
     checkpoint.recovery_point = before.time;
     checkpoint.nodes = after.nodes;
     for (const auto& [id, table] : after.tables) {
       pending_[id] = {};
+      paths_[id] = table.info.path;
       for (const std::string& root : table.subtrees) backup_copy::erase_subtree(checkpoint.nodes, root);
     }
     return {};
   }
 
   Status attempt() {
-    const ClusterState before = STROM_TRY(read_state());
+    const ClusterState before = STROM_TRY(await_overwrites());
     if (attempt_ == 1) STROM_TRY(context_.admit(before.nodes));
     pin_lakes(before);
     STROM_TRY(context_.hold.upload_rows());
@@ -118,7 +171,8 @@ class StateCapture {
         loop, [&] { return async::for_each(loop, ids, kConcurrentTableSurveys, survey); });
     for (size_t i = 0; i < ids.size(); ++i) {
       const backup_copy::TableNodes& table = after.tables.at(ids[i]);
-      const Status added = add_table(table, STROM_TRY(std::move(surveys[i])));
+      Status added = check_settled(before, table.info);
+      if (added.ok()) added = add_table(table, STROM_TRY(std::move(surveys[i])));
       if (added.ok()) {
         pending_.erase(ids[i]);
         continue;
@@ -172,6 +226,8 @@ class StateCapture {
   int attempt_ = 0;
   std::map<model::TableId, Error> pending_;  // the tables that are not captured yet, and why
   std::map<model::TableId, Error> pin_failures_;
+  std::map<model::TableId, model::TablePath> paths_;
+  Millis waited_{0};  // for overwrites
   CapturedState captured_;
 };
 

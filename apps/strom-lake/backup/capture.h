@@ -1,6 +1,7 @@
 // Captures the state that a copy of the backup will hold, under the hold:
 //     checkpoint -> pin the lake snapshots -> upload all rows -> checkpoint -> list the files
-// It repeats these steps for the tables whose logs no longer cover their snapshots. Blocks.
+// It repeats these steps for the tables whose logs no longer cover their snapshots, and for those that are
+// overwritten or replaced meanwhile. Blocks.
 #pragma once
 
 #include "hold.h"

@@ -64,6 +64,11 @@ async::Task<void> BackupHold::keep_renewing(Millis pause) {
   }
 }
 
+Status BackupHold::pause(Millis duration) {
+  session_.run([&](async::Deadline) { return session_.connection().pause(duration, {}); });
+  return check();
+}
+
 Status BackupHold::check() const {
   STROM_TRY(interrupted_());
   const std::scoped_lock lock(mutex_);

@@ -34,6 +34,8 @@ class BackupHold {
   Result<client::HoldResponse> checkpoint();
   // Waits until remote storage has all rows that were acknowledged before the call.
   Status upload_rows();
+  // Sleeps, and then fails like check().
+  Status pause(Millis duration);
   // Records a finished copy.
   Status release(model::Timestamp copied);
 
