@@ -52,6 +52,21 @@ Status enable_lake_table(columnar::Catalog& catalog, const model::TablePath& pat
   return catalog.evolve_table(path, evolution);
 }
 
+// The stamp comes at once, because a staged table without one counts as abandoned.
+Status stage_lake_table(columnar::Catalog& catalog, const model::TablePath& table,
+                        const model::TableDescriptor& descriptor, const process::Message& committed) {
+  const columnar::DroppedName name = tier::hidden_name(
+      model::lake_path(table, descriptor.properties), model::TableId(committed.at("table_id").get<int64_t>()),
+      model::Timestamp(committed.at("created").get<int64_t>()));
+  const std::unique_ptr<columnar::Catalog> staged = catalog.staged(name.key);
+  STROM_TRY(enable_lake_table(*staged, name.path,
+                              evolution_of(committed, lake::Evolution::Mode::kResume, descriptor)));
+  lake::Evolution claim = evolution_of(committed, lake::Evolution::Mode::kClaim, descriptor);
+  claim.owner = committed.at("owner");
+  claim.name = table.to_string();
+  return staged->evolve_table(name.path, claim);
+}
+
 Status change_lake_table(columnar::Catalog& catalog, const model::TablePath& path,
                          const model::TableDescriptor& descriptor, const process::Message& request) {
   using enum lake::Evolution::Mode;
@@ -143,8 +158,9 @@ Result<process::Message> run_dropped_request(const process::Message& request) {
   if (op != "purge-orphan" &&
       (!table || std::ranges::count(dropped.tables, *table, &model::DroppedLakes::Table::id) == 0))
     return make_error(ErrorCode::kInvalidConfig, "the request names none of its dropped tables");
-  if (op == "move-back") {
-    STROM_TRY(tier::move_lake_table_back(*warehouse.catalog, dropped, *table));
+  if (op == "move-back" || op == "publish") {
+    STROM_TRY((op == "publish" ? tier::publish_lake_table : tier::move_lake_table_back)(*warehouse.catalog,
+                                                                                        dropped, *table));
     return process::Message();
   }
   const model::DroppedLakeOutcome outcome =
@@ -174,7 +190,12 @@ Status run_catalog_request(const process::Message& request) {
   columnar::Catalog& catalog = *warehouse.catalog;
   model::DroppedLakes dropped{model::lake_path(path, descriptor.properties), *format};
   if (request.contains("dropped")) dropped = STROM_TRY(dropped_lakes_of(request.at("dropped")));
+  if (request.at("op") == "check-switch") return tier::check_lake_switch(catalog, dropped, descriptor);
+  const bool is_staged = create && request.value("staged", false);
+  if (is_staged) STROM_TRY(tier::purge_blank_lake_table(catalog, dropped.path));
   const std::string location = STROM_TRY(tier::vacate_lake_name(catalog, dropped, warehouse.store->uuid()));
+  if (is_staged && !STROM_TRY(catalog.ownership(dropped.path)))
+    return stage_lake_table(catalog, path, descriptor, request.at("committed"));
   if (request.contains("committed") && !STROM_TRY(check_standing(catalog, path, descriptor, request)))
     return {};
   if (!location.empty() && !descriptor.custom_properties.contains("iceberg.location"))

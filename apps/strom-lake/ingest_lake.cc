@@ -3,13 +3,60 @@
 #include <map>
 
 #include "columnar/dropped_tables.h"
+#include "columnar/offset_order.h"
 #include "model/lake_path.h"
 #include "model/store_settings.h"
+#include "tier/lake_rows.h"
+#include "tier/sighting.h"
 #include "tier/warehouse.h"
 
 namespace strom::app {
 
 namespace {
+
+class SnapshotHistory final : public ingest::LakeHistory {
+ public:
+  SnapshotHistory(std::unique_ptr<columnar::LakeTable> lake, const model::TableInfo& table)
+      : lake_(std::move(lake)), schema_(columnar::row_schema(table.schema.columns())) {}
+
+  Status plan(const model::TableInfo& table, int64_t snapshot) {
+    for (auto& [name, all] :
+         STROM_TRY(tier::splits_by_partition(table, STROM_TRY(lake_->plan_verified(snapshot))))) {
+      std::map<int32_t, std::vector<columnar::Split>> buckets;
+      for (columnar::Split& split : all) buckets[split.bucket].push_back(std::move(split));
+      for (auto& [bucket, splits] : buckets) {
+        for (columnar::Split& split : columnar::in_offset_order(std::move(splits))) {
+          parts_.push_back({table.is_partitioned() ? std::optional(name) : std::nullopt, bucket, split.rows});
+          splits_.push_back(std::move(split));
+        }
+      }
+    }
+    return {};
+  }
+
+  const std::vector<Part>& parts() const override { return parts_; }
+
+  Result<std::vector<format::RowValue>> read(size_t part) override {
+    if (std::exchange(open_part_, part) != part) stream_ = STROM_TRY(splits_.at(part).open(schema_));
+    columnar::Batch batch = STROM_TRY(stream_());
+    while (batch != nullptr && batch->num_rows() == 0) batch = STROM_TRY(stream_());
+    std::vector<format::RowValue> rows(batch != nullptr ? static_cast<size_t>(batch->num_rows()) : 0);
+    for (int column = 0; batch != nullptr && column < batch->num_columns(); ++column) {
+      const std::shared_ptr<arrow::Array> values = batch->column(column);
+      for (size_t row = 0; row < rows.size(); ++row)
+        rows[row].fields.push_back(columnar::value_at(*values, static_cast<int64_t>(row)));
+    }
+    return rows;
+  }
+
+ private:
+  const std::unique_ptr<columnar::LakeTable> lake_;
+  const columnar::SchemaPtr schema_;
+  std::vector<Part> parts_;
+  std::vector<columnar::Split> splits_;
+  std::optional<size_t> open_part_;
+  columnar::BatchStream stream_;
+};
 
 class IngestLake final : public ingest::LakeAccess {
  public:
@@ -48,6 +95,18 @@ class IngestLake final : public ingest::LakeAccess {
     // The server handles an empty lake table, unless an interrupted move has emptied it.
     if (!found->has_snapshots && !STROM_TRY(lake->dropped_tables()->find(name))) return {};
     return lake->dropped_tables()->move_away(name);
+  }
+
+  Result<std::unique_ptr<ingest::LakeHistory>> open_history(const model::TableInfo& table,
+                                                            const model::LakeRecord& record,
+                                                            int64_t snapshot) override {
+    tier::SightedTable sighted =
+        STROM_TRY(tier::sight_table(*STROM_TRY(catalog(table.options.lake_format.value())), table, false));
+    STROM_TRY(model::check_lineage(model::judge_lineage(record, record, sighted.seen), record, sighted.seen));
+    if (sighted.lake == nullptr) return make_error(ErrorCode::kTableNotExist, "its lake table is missing");
+    auto history = std::make_unique<SnapshotHistory>(std::move(sighted.lake), table);
+    STROM_TRY(history->plan(table, snapshot));
+    return std::unique_ptr<ingest::LakeHistory>(std::move(history));
   }
 
  private:

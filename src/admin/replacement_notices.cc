@@ -21,6 +21,9 @@ std::string refill_phrase(const client::Replacement& replacement) {
   const bool removes =
       replacement.kind == to_string(model::Replacement::Kind::kTruncate) && !replacement.undoes;
   const std::optional<int64_t> rows = replacement.rows;
+  if (replacement.is_switch())
+    return rows ? fmt::format("replaced the table and its {} {}", *rows, rows == 1 ? "row" : "rows")
+                : "replaced the table";
   return fmt::format(
       "{} {} {}{}", removes ? "removed" : "replaced", rows ? std::to_string(*rows) : "the",
       rows == 1 ? "row" : "rows",
@@ -32,7 +35,7 @@ std::string refill_phrase(const client::Replacement& replacement) {
 std::string replacement_summary(const client::Replacement& replacement) {
   std::vector<std::string> parts;
   if (replacement.undoes) parts.push_back(fmt::format("undid replacement {}", *replacement.undoes));
-  if (replacement.is_refill())
+  if (replacement.is_refill() || replacement.is_switch())
     return (parts.empty() ? "" : parts.front() + ", and ") + refill_phrase(replacement);
   if (!replacement.added_partitions.empty())
     parts.push_back("brought back " + partitions_phrase(replacement.added_partitions));
@@ -55,7 +58,7 @@ std::string replacement_notice(const client::Replacement& replacement) {
       format_duration(Millis(replacement.deadline - replacement.filled.value_or(replacement.time))),
       text::timestamp_text({replacement.deadline.value, 0}, "Z"),
       replacement.incomplete ? ", but may lack the newest rows" : "",
-      replacement.is_refill()
+      replacement.is_refill() || replacement.is_switch()
           ? fmt::format("; `strom table purge {}` gives up the old rows earlier", replacement.path)
           : "");
 }
@@ -72,10 +75,12 @@ std::string purge_notice(const std::vector<client::Replacement>& purged) {
   std::vector<std::string> ids;
   ids.reserve(purged.size());
   for (const client::Replacement& one : purged) ids.push_back(fmt::format("{}", one.id.value()));
-  return fmt::format("deleted the kept {} of {}, so {} {} can no longer be undone",
-                     std::ranges::any_of(purged, &client::Replacement::is_refill) ? "rows" : "partitions",
-                     purged.front().path, ids.size() == 1 ? "replacement" : "replacements",
-                     text::abridged_list(ids));
+  return fmt::format(
+      "deleted the kept {} of {}, so {} {} can no longer be undone",
+      std::ranges::any_of(purged, [](const auto& one) { return one.is_refill() || one.is_switch(); })
+          ? "rows"
+          : "partitions",
+      purged.front().path, ids.size() == 1 ? "replacement" : "replacements", text::abridged_list(ids));
 }
 
 }  // namespace strom::admin

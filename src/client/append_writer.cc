@@ -3,6 +3,7 @@
 #include "client/admin.h"
 #include "client/batch_sender_target.h"
 #include "client/log_batch_encoder.h"
+#include "client/row_mapping.h"
 #include "rpc/messages/produce_log.h"
 #include "rpc/typed.h"
 
@@ -37,6 +38,12 @@ class LogProtocol final : public WriteProtocol {
     for (const auto& bucket : response.buckets) answers.push_back(answer_of(bucket, bucket.base_offset));
     co_return answers;
   }
+  Result<std::vector<ChangedRow>> decode(const PendingBatch& batch) const override {
+    const auto mapping = std::make_shared<const RowMapping>(
+        map_rows(table_.schema, table_.schema.columns(), table_.options.log_format));
+    return LogRows({}, nullptr, batch.bytes.flatten(), mapping, {model::Offset(0), batch.rows})
+        .decode_changes();
+  }
 
  private:
   const model::TableInfo table_;
@@ -63,7 +70,13 @@ AppendWriter::AppendWriter(Connection& connection, model::TableInfo table, RowRo
                            WriterOptions options)
     : router_(std::move(router)),
       row_type_(table.schema.row_type()),
-      sender_(connection, table, std::make_unique<LogProtocol>(table), std::move(options)) {}
+      sender_(connection, table, std::make_unique<LogProtocol>(table), std::move(options)) {
+  sender_.follow_rebuilds(
+      [this](const model::TableInfo& next) -> Result<std::unique_ptr<const WriteProtocol>> {
+        router_ = STROM_TRY(RowRouter::make(next));
+        return std::unique_ptr<const WriteProtocol>(std::make_unique<LogProtocol>(next));
+      });
+}
 
 Task<Status> AppendWriter::append(format::RowValue row, Deadline deadline) {
   STROM_CO_TRY(router_.check_width(row));
@@ -83,6 +96,10 @@ Task<Status> AppendWriter::append_rows(std::vector<format::RowValue> rows, Deadl
 
 Task<Status> AppendWriter::append_encoded(EncodedRecords records, Deadline deadline) {
   BatchSender::Target* to = STROM_CO_TRY(co_await sender_.target(records.partition.value_or(""), deadline));
+  // The caller has chosen among the buckets of table().
+  if (sender_.has_moved())
+    co_return make_error(ErrorCode::kTableNotExist, "table {} was rebuilt", table().path);
+  sender_.follow_rebuilds(nullptr);
   if (records.bucket.value < 0 || records.bucket.value >= to->placement->bucket_count()) {
     co_return make_error(ErrorCode::kUnknownTableOrBucket, "{} has buckets 0 to {}, found {}", to->path,
                          to->placement->bucket_count() - 1, records.bucket);

@@ -5,6 +5,7 @@
 //     STROM_CO_TRY(co_await (*writer)->append({{"roof", 21.5}}, deadline));
 //     STROM_CO_TRY(co_await (*writer)->flush(deadline));          // now it is stored
 //     co_await (*writer)->close();
+// It continues after a rebuild of its table, unless it is repeatable or has taken encoded records.
 // A failure that does not pass ends the writer: every later call returns it, and which rows are in the table
 // is known only of those that flush() or `on_batch` told. Lives on: the connection's loop. Upstream
 // counterpart: client/table/writer/AppendWriter.
@@ -61,7 +62,7 @@ class AppendWriter {
   // Adds the rows from `first` on, and returns the first that would have to wait or would fail.
   size_t add_ready_rows(const format::arrow::BlockRows& rows, size_t first);
 
-  const RowRouter router_;
+  RowRouter router_;
   const model::DataType row_type_;
   BatchSender sender_;
 };

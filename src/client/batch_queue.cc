@@ -10,6 +10,14 @@ namespace {
 // Fluss's server has room for 131,072 changes of one put, and an update makes two.
 constexpr int32_t kMostRows = 60'000;
 
+// Servers give these codes only before they write a batch.
+bool is_refusal(ErrorCode code) {
+  return code == ErrorCode::kLeaderNotAvailable || code == ErrorCode::kUnknownTableOrBucket ||
+         code == ErrorCode::kTableNotExist || code == ErrorCode::kPartitionNotExists ||
+         code == ErrorCode::kOutOfOrderSequence || code == ErrorCode::kStorageBackpressure ||
+         code == ErrorCode::kNotEnoughReplicas;
+}
+
 }  // namespace
 
 Status BatchQueue::add(const format::RowValue& row, format::ChangeType change, async::Instant now) {
@@ -22,6 +30,7 @@ Status BatchQueue::add(const format::RowValue& row, format::ChangeType change, a
     if (encoder_->rows() == 0) encoder_.reset();
     return status;
   }
+  if (change == format::ChangeType::kDelete) deleted_.push_back(row);
   memory_ += encoder_->value_bytes() - filled_;
   filled_ = encoder_->value_bytes();
   if (filled_ >= settings_.batch_bytes || encoder_->rows() >= kMostRows) seal();
@@ -65,6 +74,7 @@ void BatchQueue::seal() {
   memory_ -= std::exchange(filled_, 0);
   encoder_.reset();
   push(Slice::own(std::move(bytes)), rows, first_row_);
+  batches_.back().deleted = std::exchange(deleted_, {});
 }
 
 void BatchQueue::push(rpc::Payload bytes, int32_t rows, async::Instant first_row) {
@@ -99,6 +109,7 @@ void BatchQueue::answered(PendingBatch& batch, Result<model::Offset> answer) {
     batch.acknowledged = true;
     batch.offset = *answer;
   } else {
+    batch.may_be_written = batch.may_be_written || !is_refusal(answer.code());
     batch.error = std::move(answer).error();
     failed_ = true;
   }

@@ -36,7 +36,9 @@ struct PendingBatch {
   bool acknowledged = false;
   bool was_first = false;  // all before it were acknowledged when it was sent
   std::optional<Error> error;
-  model::Offset offset;  // as the server answered
+  model::Offset offset;                        // as the server answered
+  bool may_be_written = false;                 // An attempt has failed, but no server has refused it.
+  std::vector<format::RowValue> deleted = {};  // `bytes` has only their encoded keys.
 };
 
 using MakeBatch = std::function<rpc::Payload(BatchNumber number)>;
@@ -96,6 +98,8 @@ class BatchQueue {
   size_t added_bytes() const { return sealed_bytes_ + filled_; }
   bool empty() const { return batches_.empty(); }
   const PendingBatch& oldest() const { return batches_.front(); }
+  const std::deque<PendingBatch>& batches() const { return batches_; }
+  bool awaits_answers() const { return on_their_way_ > 0; }
   int64_t unacknowledged_rows() const;
   // Batches with lower numbers are acknowledged, or were never there.
   model::BatchSequence first_open() const { return batches_.empty() ? next_ : batches_.front().sequence; }
@@ -112,6 +116,7 @@ class BatchQueue {
   size_t& memory_;
   std::unique_ptr<BatchEncoder> encoder_;  // of the batch that is being filled
   size_t filled_ = 0;                      // bytes of the encoder's values
+  std::vector<format::RowValue> deleted_;  // likewise
   size_t sealed_bytes_ = 0;
   async::Instant first_row_;
   std::deque<PendingBatch> batches_;

@@ -67,7 +67,7 @@ Task<Result<model::WriterId>> BatchSender::new_writer_id(Deadline deadline) {
 }
 
 BatchSender::Target* BatchSender::ready_target(const std::string& partition) {
-  if (is_full() || failed_) return nullptr;
+  if (is_full() || failed_ || is_following_) return nullptr;
   const auto found = targets_.find(partition);
   return found != targets_.end() ? found->second.get() : nullptr;
 }
@@ -80,7 +80,15 @@ Deadline BatchSender::step_deadline(Deadline deadline) const {
 Task<Result<BatchSender::Target*>> BatchSender::target(std::string partition, Deadline deadline) {
   STROM_CO_TRY(co_await room(step_deadline(deadline)));
   if (auto found = targets_.find(partition); found != targets_.end()) co_return found->second.get();
+  const model::TableId asked = table_id_;
+  const int64_t generation = generation_;
   auto result = co_await make_target(partition, step_deadline(deadline));
+  if (result.code() == ErrorCode::kTableNotExist && adopt_ && asked == table_id_) fail(result.error());
+  if (is_following_ || generation != generation_) {
+    const Status followed = co_await room(step_deadline(deadline));
+    if (!followed.ok()) co_return result.ok() ? followed.error() : result.error();
+    co_return co_await target(std::move(partition), deadline);
+  }
   // A flush at this point would end batches where a repetition does not.
   if (!result.ok() && options_.repeatable) fail(result.error());
   auto made = STROM_CO_TRY(std::move(result));
@@ -122,7 +130,7 @@ Task<Status> BatchSender::room(Deadline deadline) {
     STROM_CO_TRY(co_await flush(deadline));
     added_bytes_ = 0;
   }
-  while (!failed_ && is_full()) {
+  while (!failed_ && (is_full() || is_following_)) {
     seal_all();  // nothing else would make room before the linger time
     const async::WaitResult waited = co_await settled_.wait(deadline);
     if (waited != async::WaitResult::kReady) {
@@ -143,10 +151,11 @@ Task<Result<std::shared_ptr<const Placement>>> BatchSender::place(model::Physica
   Backoff backoff(connection_.options().retry);
   AttemptFailures failures(connection_.loop(), deadline);
   const bool create = options_.create_partitions && path.partition &&
-                      path.partition != model::kHistoricalPartition && !targets_.contains(*path.partition);
+                      path.partition != model::kHistoricalPartition &&
+                      (!targets_.contains(*path.partition) || is_following_);
   while (true) {
     auto placement =
-        co_await connection_.metadata().placement(path, table_.table_id, connection_.attempt(deadline));
+        co_await connection_.metadata().placement(path, table_id_, connection_.attempt(deadline));
     if (placement.ok()) co_return placement;
     if (placement.code() == ErrorCode::kPartitionNotExists && create) {
       auto partition =
@@ -164,7 +173,7 @@ Task<Result<std::shared_ptr<const Placement>>> BatchSender::place(model::Physica
                                     : deadline);
       if (expired && !created.ok() && may_pass(created.code())) co_return placement;
       STROM_CO_TRY(Status(created));
-    } else if (!may_pass(placement.code())) {
+    } else if (!may_pass(placement.code()) && !may_be_unheard_of(placement.code())) {
       co_return placement;
     }
     const Error failure = failures.note(std::move(placement).error());
@@ -260,8 +269,9 @@ Task<Status> BatchSender::flush(Deadline deadline) {
       if (!open.empty()) wanted.emplace_back(&open, open.next());
     }
   }
+  const int64_t generation = generation_;
   for (const auto& [queue, end] : wanted) {
-    while (!failed_ && queue->first_open() < end) {
+    while (!failed_ && generation == generation_ && queue->first_open() < end) {
       if (co_await settled_.wait(deadline) != async::WaitResult::kReady) {
         co_return make_error(ErrorCode::kRequestTimeOut,
                              "timed out waiting for rows of {} to be acknowledged{}", table_.path,
@@ -270,6 +280,7 @@ Task<Status> BatchSender::flush(Deadline deadline) {
     }
   }
   if (failed_) co_return *failed_;
+  if (generation != generation_) co_return co_await flush(deadline);
   co_return Status();
 }
 

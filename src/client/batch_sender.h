@@ -12,6 +12,7 @@
 
 #include "client/batch_queue.h"
 #include "client/connection.h"
+#include "client/log_rows.h"
 #include "client/writer_options.h"
 #include "model/table_info.h"
 
@@ -56,6 +57,10 @@ class WriteProtocol {
   virtual std::unique_ptr<BatchEncoder> make_encoder(BatchNumber number) const = 0;
   virtual async::Task<Result<std::vector<BatchAnswer>>> send(Channel channel, BatchRequest request,
                                                              async::Deadline deadline) const = 0;
+  // Returns the rows of a batch of its encoder. Only a sender that follows rebuilds needs it.
+  virtual Result<std::vector<ChangedRow>> decode(const PendingBatch&) const {
+    return Error{ErrorCode::kTableNotExist, "the table was rebuilt"};
+  }
 };
 
 class BatchSender {
@@ -66,7 +71,15 @@ class BatchSender {
   ~BatchSender();
   // Before all else.
   async::Task<Status> start(async::Deadline deadline);
+  // Has it continue after a rebuild of the table, unless this is null. `adopt` adapts the writer to the new
+  // table, and returns the protocol for that.
+  using Adopt = std::function<Result<std::unique_ptr<const WriteProtocol>>(const model::TableInfo&)>;
+  void follow_rebuilds(Adopt adopt) { adopt_ = std::move(adopt); }
+  bool has_moved() const { return generation_ > 0; }
+  // Returns the table that a rebuild has put in place of the one that it writes, if there is one.
+  async::Task<std::optional<model::TableInfo>> find_rebuilt(async::Deadline deadline);
 
+  // It stays as it was when the writer was opened.
   const model::TableInfo& table() const { return table_; }
   const WriterTotals& totals() const { return totals_; }
 
@@ -116,11 +129,23 @@ class BatchSender {
   void hold(BatchQueue& queue, float pressure);
   void settle(Target& target, model::BucketId bucket, BatchQueue& queue);
   void fail(const Error& error);
+  void give_up(const Error& error);
   void wake();
+  // batch_sender_follow.cc
+  bool is_quiet() const;
+  bool may_be_unheard_of(ErrorCode code) const;
+  async::Task<void> follow(Error cause);
+  Result<std::vector<ChangedRow>> unwritten_rows();
+  async::Task<Status> move_to(model::TableInfo next);
 
   Connection& connection_;
   const model::TableInfo table_;
-  const std::unique_ptr<const WriteProtocol> protocol_;
+  model::TableId table_id_ = table_.table_id;
+  std::unique_ptr<const WriteProtocol> protocol_;
+  Adopt adopt_;
+  async::Instant moved_at_{INT64_MIN};
+  bool is_following_ = false;  // It takes and sends nothing while it looks for a rebuilt table.
+  int64_t generation_ = 0;     // It rises whenever the targets are replaced.
   const WriterOptions options_;
   QueueSettings queue_settings_;
   WriterTotals totals_;

@@ -14,7 +14,7 @@ using async::Task;
 Task<void> BatchSender::run() {
   while (!scope_.stopping() && !failed_) {
     woken_ = false;
-    const Instant wake = send_what_is_ready();
+    const Instant wake = is_following_ ? Instant::never() : send_what_is_ready();
     if (!woken_) co_await work_.wait(Deadline{wake, &scope_.stop_source()});
   }
 }
@@ -91,7 +91,7 @@ bool BatchSender::collect(Target& target, std::vector<Request>& requests, Instan
 Task<void> BatchSender::locate(Target* target) {
   Backoff backoff(connection_.options().retry);
   const Deadline deadline = scope_.until_stopped();
-  while (!scope_.stopping() && !failed_) {
+  while (!scope_.stopping() && !failed_ && !is_following_) {
     connection_.metadata().forget(target->path);
     auto placement = co_await place(target->path, deadline);
     if (placement.ok() && (*placement)->partition != target->placement->partition) {
@@ -126,7 +126,7 @@ Task<Result<std::vector<BatchAnswer>>> BatchSender::ask(model::ServerId leader, 
 
 Task<void> BatchSender::send(Request request) {
   BatchRequest message{
-      .acks = options_.acks, .table = table_.table_id, .timeout = connection_.server_timeout(), .parts = {}};
+      .acks = options_.acks, .table = table_id_, .timeout = connection_.server_timeout(), .parts = {}};
   for (const Request::Part& part : request.parts)
     message.parts.push_back({part.bucket, part.batch->bytes, part.target->placement->bucket_count(),
                              part.target->original_partition});
@@ -208,13 +208,23 @@ std::string BatchSender::trouble_note() const {
 }
 
 void BatchSender::fail(const Error& error) {
+  if (failed_ || is_following_) return;
+  const bool is_gone =
+      error.code == ErrorCode::kTableNotExist || error.code == ErrorCode::kPartitionNotExists;
+  is_following_ = is_gone && adopt_ && !options_.repeatable;
+  if (is_following_ && scope_.spawn(follow(error))) return;
+  is_following_ = false;
+  give_up(error);
+}
+
+void BatchSender::give_up(const Error& error) {
   if (failed_) return;
   int64_t rows = 0;
   for (const auto& [name, target] : targets_) {
     for (const auto& queue : target->queues) rows += queue == nullptr ? 0 : queue->unacknowledged_rows();
   }
   // A server that has restarted since a drop knows only the IDs.
-  const Error named = model::with_table_name(error, table_.table_id, table_.path,
+  const Error named = model::with_table_name(error, table_id_, table_.path,
                                              [](model::PartitionId) { return std::optional<std::string>(); });
   failed_ = reword(error, "{} {} of {} {} not acknowledged: {}", rows, rows == 1 ? "row" : "rows",
                    table_.path, rows == 1 ? "was" : "were", named.message);

@@ -1,4 +1,5 @@
-// Refill: one INSERT OVERWRITE, TRUNCATE or undo of one, which the servers carry out (model/refill.h).
+// Refill: one INSERT OVERWRITE, TRUNCATE or undo of one, which the servers carry out (model/refill.h), or the
+// switch to another table.
 //     Refill refill(connection, table, partitions, true);
 //     if (STROM_CO_TRY(co_await refill.begin(until)).empty()) {
 //       write and flush the new rows to refill.successor();
@@ -32,6 +33,8 @@ class Refill {
  public:
   // Without `with_rows`, it only removes rows. The connection outlives it.
   Refill(Connection& connection, model::TableInfo table, model::PartitionSpec partitions, bool with_rows);
+  // Replaces the table itself, by one that is created as Admin::create_table_with_defaults() would.
+  Refill(Connection& connection, model::TableInfo table, model::TableDescriptor successor);
   // Follows an undo that has been decided.
   Refill(Connection& connection, model::TableInfo table, const Replacement& undo);
 
@@ -44,23 +47,33 @@ class Refill {
   // Decides, and waits until the step is kDone, kFilled with an error, or kBuilding with an obstacle. It
   // fails if the servers make no progress for `patience`. `stop` may be null.
   async::Task<Result<RefillReport>> finish(async::Duration patience, async::StopSource* stop);
-  // It must follow a begin(). Afterwards an undecided refill never happens, and no other overwrites a later
-  // write.
+  // It must follow such a begin(). Afterwards an undecided refill never happens, and no other overwrites a
+  // later write.
   async::Task<Result<RefillReport>> leave(async::Deadline deadline);
 
  private:
   template <class Action>
   async::Task<Result<RefillReport>> send(Action action, async::Deadline deadline);
   async::Task<void> keep_renewing();
+  async::Task<Result<std::string>> create_successor(async::Deadline deadline);
 
   Connection& connection_;
   const model::TableInfo table_;
   const model::PartitionSpec partitions_;
   const bool with_rows_;
+  std::optional<model::TableDescriptor> next_;  // It is set for a switch.
+  std::optional<model::TableId> next_id_;
   std::optional<model::ReplacementId> id_;
   RefillReport last_;
   async::TaskScope renewals_;
 };
+
+// Returns the ID for model::rebuild_pipeline(). kUnsupportedVersion.
+async::Task<Result<model::ReplacementId>> begin_rebuild(Connection& connection, model::TableInfo table,
+                                                        async::Deadline deadline);
+// Waits briefly for that pipeline, and switches if it has caught up. Call it until the step is kDone.
+async::Task<Result<RefillReport>> advance_rebuild(Connection& connection, model::TableInfo table,
+                                                  model::ReplacementId id, async::Deadline deadline);
 
 // Returns where the rows are that a refill has replaced. kInvalidTable if no record says so.
 async::Task<Result<model::RefillCut>> replacement_cut(Connection& connection, model::TableInfo table,

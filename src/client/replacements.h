@@ -15,7 +15,7 @@ namespace strom::client {
 struct Replacement {
   model::TablePath path;
   std::optional<model::ReplacementId> id = std::nullopt;  // It is absent if nothing is kept.
-  std::string kind = {};  // "drop-partition", "alter", "overwrite" or "truncate"
+  std::string kind = {};  // "drop-partition", "alter", "overwrite", "truncate" or "replace"
   std::optional<model::ReplacementId> undoes = std::nullopt;
   model::Timestamp time = {};
   model::Timestamp deadline = model::kNoTimestamp;
@@ -31,6 +31,7 @@ struct Replacement {
   bool is_running = false;
   std::optional<model::Timestamp> filled = std::nullopt;  // when the servers had all new rows
 
+  bool is_switch() const { return kind == model::kSwitchKind; }
   bool is_refill() const {
     return kind == to_string(model::Replacement::Kind::kOverwrite) ||
            kind == to_string(model::Replacement::Kind::kTruncate);

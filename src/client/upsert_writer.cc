@@ -5,6 +5,7 @@
 #include "client/kv_batch_encoder.h"
 #include "client/other_bucket_deletes.h"
 #include "client/written_columns.h"
+#include "format/row/row_codec.h"
 #include "rpc/messages/put_kv.h"
 #include "rpc/typed.h"
 
@@ -49,6 +50,21 @@ class KvProtocol final : public WriteProtocol {
     }
     co_return answers;
   }
+  Result<std::vector<ChangedRow>> decode(const PendingBatch& batch) const override {
+    const Slice bytes = batch.bytes.flatten();
+    std::vector<ChangedRow> rows;
+    size_t deletes = 0;
+    for (const format::KvRecord& record :
+         STROM_TRY(STROM_TRY(format::KvBatchView::parse(bytes.view())).records())) {
+      if (record.is_delete()) {
+        rows.push_back({ChangeType::kDelete, batch.deleted.at(deletes++)});
+      } else {
+        rows.push_back({ChangeType::kUpdateAfter,
+                        STROM_TRY(format::decode_row(rows_->format, rows_->row_type, record.row))});
+      }
+    }
+    return rows;
+  }
 
  private:
   const std::shared_ptr<const KvRowFormat> rows_;
@@ -75,19 +91,31 @@ Task<Result<std::unique_ptr<UpsertWriter>>> UpsertWriter::open(Connection& conne
   std::shared_ptr<OtherBucketDeletes> other_deletes;
   if (has_other_buckets(table))
     other_deletes = std::make_shared<OtherBucketDeletes>(connection, table, options);
-  auto writer = STROM_CO_TRY(co_await start(connection, std::move(table), std::move(options), deadline));
+  auto writer = STROM_CO_TRY(co_await start(connection, std::move(table), options, deadline));
   writer->other_deletes_ = std::move(other_deletes);
+  writer->sender_.follow_rebuilds(
+      [own = writer.get(),
+       options](const model::TableInfo& next) -> Result<std::unique_ptr<const WriteProtocol>> {
+        Plan plan = STROM_TRY(plan_of(next, options.columns, options.overwrite));
+        own->router_ = std::move(plan.router);
+        return std::move(plan.protocol);
+      });
   co_return writer;
+}
+
+Result<UpsertWriter::Plan> UpsertWriter::plan_of(const model::TableInfo& table,
+                                                 const std::vector<std::string>& columns, bool overwrite) {
+  WrittenColumns written = STROM_TRY(WrittenColumns::make(table, columns));
+  Plan plan{.router = STROM_TRY(RowRouter::make(table)), .left_out = written.left_out, .protocol = nullptr};
+  plan.protocol = std::make_unique<KvProtocol>(STROM_TRY(KvRowFormat::make(table, plan.left_out)),
+                                               std::move(written.targets), overwrite);
+  return plan;
 }
 
 Task<Result<std::unique_ptr<UpsertWriter>>> UpsertWriter::start(Connection& connection,
                                                                 model::TableInfo table, UpsertOptions options,
                                                                 Deadline deadline) {
-  WrittenColumns written = STROM_CO_TRY(WrittenColumns::make(table, options.columns));
-  Plan plan{
-      .router = STROM_CO_TRY(RowRouter::make(table)), .left_out = written.left_out, .protocol = nullptr};
-  plan.protocol = std::make_unique<KvProtocol>(STROM_CO_TRY(KvRowFormat::make(table, plan.left_out)),
-                                               std::move(written.targets), options.overwrite);
+  Plan plan = STROM_CO_TRY(plan_of(table, options.columns, options.overwrite));
   std::unique_ptr<UpsertWriter> writer(
       new UpsertWriter(connection, std::move(table), std::move(plan), std::move(options.writer)));
   STROM_CO_TRY(co_await writer->sender_.start(deadline));
@@ -102,8 +130,8 @@ UpsertWriter::UpsertWriter(Connection& connection, model::TableInfo table, Plan 
 Task<Status> UpsertWriter::write(format::RowValue row, ChangeType change, Deadline deadline) {
   STROM_CO_TRY(router_.check_width(row));
   for (const size_t position : left_out_) row.fields[position] = format::Value();
-  const bool deletes_twice = change == ChangeType::kDelete && other_deletes_ != nullptr;
-  if (deletes_twice && other_deletes_->is_full()) STROM_CO_TRY(co_await other_deletes_->flush(deadline));
+  const bool deletes_twice = change == ChangeType::kDelete && may_have_misrouted_keys();
+  if (deletes_twice && other_deletes_->is_full()) STROM_CO_TRY(co_await flush_other_deletes(deadline));
   std::string partition = STROM_CO_TRY(router_.partition(row));
   BatchSender::Target* to = sender_.ready_target(partition);
   if (to == nullptr) to = STROM_CO_TRY(co_await sender_.target(std::move(partition), deadline));
@@ -117,8 +145,16 @@ Task<Status> UpsertWriter::write(format::RowValue row, ChangeType change, Deadli
 
 Task<Status> UpsertWriter::flush(Deadline deadline) {
   STROM_CO_TRY(co_await sender_.flush(deadline));
-  if (other_deletes_ != nullptr) STROM_CO_TRY(co_await other_deletes_->flush(deadline));
-  co_return Status();
+  co_return may_have_misrouted_keys() ? co_await flush_other_deletes(deadline) : Status();
+}
+
+// A rebuild ends only if no key is in another bucket.
+Task<Status> UpsertWriter::flush_other_deletes(Deadline deadline) {
+  const Status deleted = co_await other_deletes_->flush(deadline);
+  if (deleted.code() != ErrorCode::kTableNotExist && deleted.code() != ErrorCode::kPartitionNotExists)
+    co_return deleted;
+  is_rebuilt_ = (co_await sender_.find_rebuilt(deadline)).has_value();
+  co_return may_have_misrouted_keys() ? deleted : Status();
 }
 
 Task<Status> UpsertWriter::upsert(format::RowValue row, Deadline deadline) {

@@ -58,18 +58,25 @@ class UpsertWriter {
  private:
   struct Plan;
   class OtherBucketDeletes;
+  static Result<Plan> plan_of(const model::TableInfo& table, const std::vector<std::string>& columns,
+                              bool overwrite);
   static async::Task<Result<std::unique_ptr<UpsertWriter>>> start(Connection& connection,
                                                                   model::TableInfo table,
                                                                   UpsertOptions options,
                                                                   async::Deadline deadline);
   UpsertWriter(Connection& connection, model::TableInfo table, Plan plan, WriterOptions options);
   async::Task<Status> write(format::RowValue row, format::ChangeType change, async::Deadline deadline);
+  bool may_have_misrouted_keys() const {
+    return other_deletes_ != nullptr && !is_rebuilt_ && !sender_.has_moved();
+  }
+  async::Task<Status> flush_other_deletes(async::Deadline deadline);
 
-  const RowRouter router_;
+  RowRouter router_;
   const std::vector<size_t> left_out_;  // columns that are not written
   BatchSender sender_;
   std::shared_ptr<OtherBucketDeletes> other_deletes_;  // It is null unless the table has_other_buckets().
   bool to_other_buckets_ = false;
+  bool is_rebuilt_ = false;
 };
 
 }  // namespace strom::client

@@ -1,11 +1,13 @@
 // A directory that cannot be renamed is copied whole before any of it is deleted, so the two places together
 // always hold the table, and a move in either direction can follow an interrupted one. The newest version
-// file is copied first and deleted last, so every part of a table shows its owner.
+// file is copied first and deleted last, so every part of a table shows its owner. Under the table's name, an
+// incomplete part has that file staged.
 #include "columnar/dropped_tables.h"
 
 #include <algorithm>
 #include <map>
 #include <mutex>
+#include <ranges>
 #include <span>
 
 #include "async/thread_worker.h"
@@ -57,18 +59,50 @@ class DroppedDirectories final : public DroppedTables {
   }
 
   Status move_away(const DroppedName& name) override {
-    return move(layout_.directory(name.path), place_of(name));
+    const std::string from = layout_.directory(name.path);
+    const std::vector<MovedFile> copied = STROM_TRY(copy_all(from, place_of(name), place_of(name)));
+    const std::span files(copied);
+    if (!files.empty() && files.back().version) STROM_TRY(copy(from, staged(from), files.back()));
+    STROM_TRY(remove(from, {first_version(files), files.end()}));
+    STROM_TRY(remove(from, {files.begin(), first_version(files)}));
+    STROM_TRY(remove(staged(from), STROM_TRY(files_below(staged(from)))));
+    return store_.remove_empty_directories(from);
   }
 
   Status move_back(const DroppedName& name) override {
-    return move(place_of(name), layout_.directory(name.path));
+    const std::string to = layout_.directory(name.path);
+    STROM_TRY(copy_all(place_of(name), to, staged(to)));
+    STROM_TRY(publish(name));
+    return purge(name);
   }
 
   Status purge(const DroppedName& name) override {
     return remove(place_of(name), STROM_TRY(files_below(place_of(name))));
   }
 
+  // The newest version comes first, and hints come last.
+  Status publish(const DroppedName& name) override {
+    const std::string directory = layout_.directory(name.path);
+    const std::vector<MovedFile> files = STROM_TRY(files_below(staged(directory)));
+    for (const MovedFile& file : std::views::reverse(files)) {
+      const std::string target = directory + "/" + file.name;
+      const auto content = STROM_TRY(store_.read(staged(directory) + "/" + file.name));
+      if (!content || STROM_TRY(store_.create(target, *content)) || !file.version) continue;
+      if (STROM_TRY(store_.read(target)) != content)
+        return make_error(ErrorCode::kLakeTableAlreadyExist, "another lake table has the file {}", target);
+    }
+    return remove(staged(directory), files);
+  }
+
  private:
+  static std::string staged(const std::string& directory) {
+    return fmt::format("{}/{}", directory, kStagedDirectory);
+  }
+
+  static std::span<const MovedFile>::iterator first_version(std::span<const MovedFile> files) {
+    return std::ranges::find_if(files, [](const MovedFile& file) { return file.version.has_value(); });
+  }
+
   std::string place_of(const DroppedName& name) const {
     return fmt::format("{}/.dropped/{}", layout_.warehouse, name.key);
   }
@@ -93,44 +127,46 @@ class DroppedDirectories final : public DroppedTables {
     return files;
   }
 
-  Status copy(const std::string& from, const std::string& to, uint64_t size) const {
-    if (size <= kMoveChunkBytes) {
-      // A worker whose round began before the drop may still expire files.
-      std::optional<Buffer> content = STROM_TRY(store_.read(from));
-      return content ? store_.write(to, *std::move(content)) : Status();
-    }
-    return copy_file(store_, store_, {from, to, size});
+  Status copy(const std::string& from, const std::string& to, const MovedFile& file) const {
+    const std::string source = from + "/" + file.name;
+    const std::string target = to + "/" + file.name;
+    if (file.size > kMoveChunkBytes) return copy_file(store_, store_, {source, target, file.size});
+    // A worker whose round began before the drop may still expire files.
+    std::optional<Buffer> content = STROM_TRY(store_.read(source));
+    return content ? store_.write(target, *std::move(content)) : Status();
   }
 
-  Status move(const std::string& from, const std::string& to) const {
+  // The version files go to `versions`. Returns the files that `from` still has.
+  Result<std::vector<MovedFile>> copy_all(const std::string& from, const std::string& to,
+                                          const std::string& versions) const {
     std::map<std::string, uint64_t> present;
     for (MovedFile& file : STROM_TRY(files_below(to))) present.emplace(std::move(file.name), file.size);
     if (present.empty()) {
       STROM_TRY(store_.remove_empty_directories(to));
-      if (STROM_TRY(store_.rename_directory(from, to))) return {};
+      if (STROM_TRY(store_.rename_directory(from, to))) return std::vector<MovedFile>();
     }
-    const std::vector<MovedFile> files = STROM_TRY(files_below(from));
-    if (files.empty()) return store_.remove_empty_directories(from);
+    std::vector<MovedFile> files = STROM_TRY(files_below(from));
+    const std::string hidden = fmt::format("{}/", kStagedDirectory);
+    std::erase_if(files, [&](const MovedFile& file) { return file.name.starts_with(hidden); });
+    if (files.empty()) return files;
     const auto copy_if_missing = [&](const MovedFile& file) {
       // Only a name that is long enough for a UUID never stands for other content.
       const bool is_unique = file.name.size() - (file.name.rfind('/') + 1) >= kUuidLength;
       const auto found = present.find(file.name);
       if (is_unique && found != present.end() && found->second == file.size) return Status();
-      return copy(from + "/" + file.name, to + "/" + file.name, file.size);
+      return copy(from, file.version ? versions : to, file);
     };
     STROM_TRY(copy_if_missing(files.back()));
     STROM_TRY(for_each_file(std::span(files).first(files.size() - 1), copy_if_missing));
-    return remove(from, files);
+    return files;
   }
 
-  Status remove(const std::string& directory, const std::vector<MovedFile>& files) const {
+  Status remove(const std::string& directory, std::span<const MovedFile> files) const {
     const auto remove_file = [&](const MovedFile& file) {
       return store_.remove(directory + "/" + file.name);
     };
-    const auto versions =
-        std::ranges::find_if(files, [](const auto& file) { return file.version.has_value(); });
-    STROM_TRY(for_each_file({files.begin(), versions}, remove_file));
-    for (const MovedFile& file : std::span(versions, files.end())) STROM_TRY(remove_file(file));
+    STROM_TRY(for_each_file({files.begin(), first_version(files)}, remove_file));
+    for (const MovedFile& file : std::span(first_version(files), files.end())) STROM_TRY(remove_file(file));
     return store_.remove_empty_directories(directory);
   }
 

@@ -1,5 +1,6 @@
-// DroppedTables: where a catalog keeps the lake tables of dropped tables once their names are needed. Calls
-// block; one thread at a time. Written down in docs/formats/lake-children.md. Fluss has no counterpart.
+// DroppedTables: where a catalog keeps the lake tables of dropped tables once their names are needed, and how
+// a staged one gets its name. Calls block; one thread at a time. Written down in
+// docs/formats/lake-children.md. Fluss has no counterpart.
 #pragma once
 
 #include <functional>
@@ -17,7 +18,8 @@ struct DroppedName {
   std::string key;        // Unique per table; digits and underscores.
 };
 
-// A repeated call completes an interrupted one. Until then, a table may be partly in both places.
+// A repeated call completes an interrupted one. Until then, a table may be partly in both places, but other
+// engines get all its rows or an error.
 class DroppedTables {
  public:
   struct Moved {
@@ -33,7 +35,14 @@ class DroppedTables {
   virtual Status move_back(const DroppedName& name) = 0;
   // Deletes what has been moved away.
   virtual Status purge(const DroppedName& name) = 0;
+  // Lets other engines see the table of Catalog::staged(), if there is one.
+  virtual Status publish(const DroppedName& name) = 0;
+  // kUnsupportedVersion if the catalog can neither move nor publish a table.
+  virtual Status check_can_move(const DroppedName& /*name*/) { return {}; }
 };
+
+// A staged table has the files that would make its directory a table in this subdirectory.
+inline constexpr std::string_view kStagedDirectory = ".staged";
 
 // A catalog whose tables are directories.
 struct DirectoryLayout {

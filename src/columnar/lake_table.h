@@ -224,6 +224,9 @@ class Catalog {
   virtual Result<std::optional<LakeOwnership>> ownership(const model::TablePath& path) = 0;
   // The catalog outlives these results.
   virtual std::unique_ptr<DroppedTables> dropped_tables() = 0;
+  // Returns a view whose tables other engines cannot read until DroppedTables::publish(), with this key. Use
+  // it only for a name that has no table.
+  virtual std::unique_ptr<Catalog> staged(const std::string& key) = 0;
   virtual std::unique_ptr<lake::TableCopies> copies() = 0;
   // Applies added columns and changed properties. Idempotent.
   virtual Status alter_table(const model::TablePath& path, const model::TableDescriptor& previous,

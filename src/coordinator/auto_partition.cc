@@ -63,7 +63,7 @@ std::vector<std::string> newly_expired_partitions(const TableState& table,
 
 std::vector<Event> auto_partition_events(const TableState& table, Timestamp now, int32_t max_partitions) {
   std::vector<Event> events;
-  if (!table.is_partitioned()) return events;
+  if (!table.is_partitioned() || model::successor_number(table.path.table)) return events;
   const model::TableInfo info = table_info(table);
   // Until its promotion, the target of a mirror has the partitions that its source has had.
   if (!info.is_auto_partitioned() || info.properties.contains(model::kMirrorKey)) return events;
@@ -73,7 +73,8 @@ std::vector<Event> auto_partition_events(const TableState& table, Timestamp now,
     return events;
   }
   if (auto event = historical_partition_event(table)) events.push_back(*std::move(event));
-  for (const std::string& name : expired_partitions(table, info.properties, now))
+  for (const std::string& name :
+       info.refill.is_rebuilt ? std::vector<std::string>() : expired_partitions(table, info.properties, now))
     events.push_back(DropPartition{table.path, spec_of(table, name), true, PartitionSeal()});
   add_ahead(table, info.options.auto_partition, *zone, now, max_partitions, events);
   return events;

@@ -10,7 +10,9 @@
 #include "coordinator/load.h"
 #include "coordinator/release_guard.h"
 #include "coordinator/removal_commit.h"
+#include "coordinator/replace/rebuild.h"
 #include "coordinator/replace/refill.h"
+#include "coordinator/replace/switch.h"
 #include "coordinator/restore_election.h"
 #include "model/node_paths.h"
 
@@ -57,7 +59,7 @@ bool asks_for_metadata(const Event& event) {
   return is_one_of<CreateDatabase, AlterDatabase, DropDatabase, CreateTable, AlterTable, DropTable,
                    CreatePartition, DropPartition, AlterClusterConfigs, DeleteRecords, AttachSpans,
                    UndropTable, ChangeDropped, ReserveTable, AttachTable, CreateView, DropView,
-                   ReleaseReplacements, BeginRefill, DecideRefill, AdvanceRefill>(event);
+                   ReleaseReplacements, BeginRefill, DecideRefill, AdvanceRefill, SwitchTable>(event);
 }
 
 // A leader that has not heard of a new layout would apply projections to the wrong columns.
@@ -155,6 +157,7 @@ Task<Status> Coordinator::take_leadership() {
   state_.epoch = epoch;
   if (scope_.stopping()) co_return not_leader();
   leads_ = true;
+  if (!next_tables(state_).empty()) ++switch_steps_;
   log_info("coordinator", "became active coordinator epoch={} databases={} tables={} deletions={}", epoch,
            state_.databases.size(), state_.tables.size(), state_.deletions.size());
   co_return Status();
@@ -200,7 +203,7 @@ Task<Status> Coordinator::submit(Event event, std::string client) {
 Task<Result<Answer>> Coordinator::decide(Event event, std::string client) {
   if (leads_ && awaits_refill(state_, event)) STROM_CO_TRY(co_await await_refill(event));
   if (leads_ && is_one_of<CreateTable, CreatePartition, StartRebalance, TagServers, UndropTable, AttachTable,
-                          BeginRefill>(event))
+                          BeginRefill, SwitchTable>(event))
     co_await await_server_changes();
   auto pending = STROM_CO_TRY(enqueue(std::move(event)));
   pending->client = std::move(client);
@@ -248,12 +251,16 @@ Task<Result<Answer>> Coordinator::answer_of(std::shared_ptr<Pending> pending) {
                          std::get<AlterTable>(pending->event).path);
   }
   // A leader's writes wait for an ISR shrink, so it must not wait for the cache of the lagging server.
-  if (!adjusts_isr) co_await pending->told->wait(scope_.deadline_after(kToldWithin));
+  const async::Deadline limit = scope_.deadline_after(kToldWithin);
+  if (!adjusts_isr) co_await pending->told->wait(limit);
+  if (pending->told_next) co_await pending->told_next->wait(limit);
   co_return std::move(pending->answer);
 }
 
 Task<Status> Coordinator::until_leads() {
   while (!took_part_) co_await took_part_signal_.wait(async::Deadline{});
+  while (switch_steps_ % 2 == 1 && leads_ && !scope_.stopping())
+    co_await changed_.wait(scope_.until_stopped());
   co_return check_leads();
 }
 
@@ -302,39 +309,68 @@ void Coordinator::refuse_waiting() {
   for (auto& pending : std::exchange(queue_, {})) reply(*pending, not_leader());
 }
 
+// No event comes between the two commits of a switch, or between a new term's servers and the second commit.
 Task<void> Coordinator::handle(std::shared_ptr<Pending> pending) {
-  Status ready = check_leads();
-  if (ready.ok() && is_one_of<DropTable, UndropTable>(pending->event))
-    ready = co_await read_moved_nodes(store_, loop_, state_, pending->event);
-  if (!ready.ok()) {
-    reply(*pending, std::move(ready));
-    co_return;
+  Status outcome;
+  if (const auto outdated = outdated_successor(state_, pending->event);
+      outdated && !plan(state_, config_.settings, {pending->event, Timestamp(runtime_.clock().wall_ms())})
+                       .writes.empty()) {
+    Pending drop(loop_, *outdated);
+    outcome = co_await decide_and_commit(drop);
   }
+  if (outcome.ok()) outcome = co_await decide_and_commit(*pending);
+  const bool is_switch = is_one_of<SwitchTable>(pending->event);
+  if (outcome.ok() && (is_switch || is_one_of<ServersChanged>(pending->event))) {
+    for (const TableId next : next_tables(state_)) {
+      Pending undrop(loop_, UndropTable{next, true});
+      const Status completed = co_await complete_switch(next, undrop);
+      if (!is_switch || std::get<SwitchTable>(pending->event).next != next) continue;
+      outcome = completed;
+      pending->told_next = undrop.told;
+      pending->awaits_copies = undrop.awaits_copies;
+    }
+  }
+  if (switch_steps_ % 2 == 1) {
+    ++switch_steps_;
+    changed_.notify_all();
+  }
+  reply(*pending, std::move(outcome));
+}
+
+// Only a lack of servers for its buckets can make its plan fail.
+Task<Status> Coordinator::complete_switch(TableId next, Pending& pending) {
+  const Status planned = check(pending.event);
+  const Status completed = planned.ok() ? co_await decide_and_commit(pending) : planned;
+  if (planned.ok() && !completed.ok()) resign(completed.error().message);
+  if (!planned.ok())
+    log_error("coordinator", "failed to complete a switch table_id={} reason={}", next,
+              planned.error().message);
+  co_return completed;
+}
+
+Task<Status> Coordinator::decide_and_commit(Pending& pending) {
+  STROM_CO_TRY(check_leads());
+  if (is_one_of<DropTable, UndropTable, SwitchTable>(pending.event))
+    STROM_CO_TRY(co_await read_moved_nodes(store_, loop_, state_, pending.event));
   const Timestamp now(runtime_.clock().wall_ms());
-  if (auto* adjust = std::get_if<AdjustIsr>(&pending->event); adjust != nullptr && defers_shrinks_)
+  if (auto* adjust = std::get_if<AdjustIsr>(&pending.event); adjust != nullptr && defers_shrinks_)
     adjust->defer_shrinks = defers_shrinks_(adjust->leader);
-  Plan made = plan(state_, config_.settings, {pending->event, now, runtime_.random()});
+  Plan made = plan(state_, config_.settings, {pending.event, now, runtime_.random()});
   if (made.reply.ok() && !made.writes.empty() &&
-      is_one_of<CreateTable, CreatePartition, ReserveTable, AttachTable, BeginRefill>(pending->event))
+      is_one_of<CreateTable, CreatePartition, ReserveTable, AttachTable, BeginRefill>(pending.event))
     made.reply = creation_refusal_;
   // A write would show whether another coordinator leads by now. One that stood still for a while does not
   // know it, and would answer from what was true then.
-  if (made.writes.empty() && asks_for_metadata(pending->event)) {
+  if (made.writes.empty() && asks_for_metadata(pending.event)) {
     const Status leads = co_await commit_at_once({});
     if (!leads.ok()) made.reply = leads;
   }
-  if (!made.reply.ok()) {
-    reply(*pending, std::move(made.reply));
-    co_return;
-  }
-  pending->answer = std::move(made.answer);
+  STROM_CO_TRY(std::move(made.reply));
+  pending.answer = std::move(made.answer);
   std::vector<Operation> writes = config_.on_commit ? made.writes : std::vector<Operation>();
   if (config_.on_commit) writes.insert(writes.end(), made.removals.begin(), made.removals.end());
-  Status committed = co_await commit_plan(made);
-  if (!committed.ok()) {
-    reply(*pending, std::move(committed));
-    co_return;
-  }
+  STROM_CO_TRY(co_await commit_plan(made, pending.event));
+  if (is_one_of<SwitchTable>(pending.event)) ++switch_steps_;
   pending_leaders_.note(state_, made);
   for (const Change& change : made.changes) {
     log_loss(state_, change);
@@ -343,13 +379,13 @@ Task<void> Coordinator::handle(std::shared_ptr<Pending> pending) {
       departed_[left->id] = state_.servers.at(left->id);
     apply(state_, change);
   }
-  pending->awaits_copies = !writes.empty() && config_.on_commit(writes);
-  queue_auto_partitions(pending->event);
+  pending.awaits_copies = !writes.empty() && config_.on_commit(writes);
+  queue_auto_partitions(pending.event);
   if (!made.changes.empty()) {
-    const bool routine = is_routine(pending->event);
+    const bool routine = is_routine(pending.event);
     log_at(routine ? LogLevel::kDebug : LogLevel::kInfo, "coordinator", "{} done{}{}{} sends={}",
-           event_name(pending->event), event_subject(pending->event),
-           pending->client.empty() ? "" : " client=", pending->client, made.sends.size());
+           event_name(pending.event), event_subject(pending.event),
+           pending.client.empty() ? "" : " client=", pending.client, made.sends.size());
     // A rebalance waits for replicas that come in sync.
     if (!routine || state_.is_rebalancing()) {
       ++changes_;
@@ -360,30 +396,39 @@ Task<void> Coordinator::handle(std::shared_ptr<Pending> pending) {
   for (const auto& [server, registration] : state_.servers) {
     if (state_.is_cut_off(server)) sender_.forget(server);
   }
-  if (const auto* servers = std::get_if<ServersChanged>(&pending->event)) {
+  if (const auto* servers = std::get_if<ServersChanged>(&pending.event)) {
     for (const auto& [server, registration] : servers->joined) sender_.forget(server);
   }
-  pending->told = sender_.send(state_, std::move(made.sends));
-  reply(*pending, Status());
+  pending.told = sender_.send(state_, std::move(made.sends));
+  co_return Status();
 }
 
-Task<Status> Coordinator::commit_plan(Plan& made) {
+Task<Status> Coordinator::commit_plan(Plan& made, const Event& event) {
   STROM_CO_TRY(co_await (made.removes_in_steps
                              ? remove_in_steps(std::move(made.writes))
                              : commit(std::move(made.writes), made.in_parts, made.preparations)));
-  const auto table =
-      made.removals.size() == 1 ? node_paths::parse_table(made.removals[0].path) : std::nullopt;
-  if (table) co_return co_await remove_table_nodes(*table);
-  co_return co_await remove_in_steps(std::move(made.removals));
+  const auto* switched = std::get_if<SwitchTable>(&event);
+  if (made.removals.empty() || !node_paths::parse_table(made.removals[0].path))
+    co_return co_await remove_in_steps(std::move(made.removals));
+  for (const Operation& removal : made.removals) {
+    const TablePath path = node_paths::parse_table(removal.path).value();
+    STROM_CO_TRY(co_await remove_table_nodes(path, switched != nullptr && switched->path == path));
+  }
+  co_return Status();
 }
 
 // The table's own node is empty. The state has the table during its drop, and its entry after a restart.
-Task<Status> Coordinator::remove_table_nodes(TablePath path) {
+// Requests for a name wait while its empty node stays.
+Task<Status> Coordinator::remove_table_nodes(TablePath path, bool keeps_name) {
   std::optional<TableId> kept;
   if (const TableState* table = state_.find_table(path)) {
     kept = table->id();
-  } else if (const auto entries = dropped_named(state_, path); !entries.empty()) {
-    kept = entries.front()->entry.id;
+  } else {
+    // A successor's entry has the public name, and follows that of the table which it replaces.
+    for (const DroppedState* dropped : dropped_named(state_, model::public_path(path))) {
+      if (!kept && dropped->entry.is_next == model::successor_number(path.table).has_value())
+        kept = dropped->entry.id;
+    }
   }
   Result<std::vector<Operation>> counters = std::vector<Operation>();
   if (kept) counters = co_await copy_final_counters(store_, path, *kept);
@@ -392,7 +437,11 @@ Task<Status> Coordinator::remove_table_nodes(TablePath path) {
   if (!copied.ok()) resign(copied.error().message);
   STROM_CO_TRY(copied);
   std::vector<Operation> tree;
-  tree.push_back(Operation::remove_tree(node_paths::table(path)));
+  if (!keeps_name) tree.push_back(Operation::remove_tree(node_paths::table(path)));
+  for (std::string child :
+       {node_paths::schemas(path), node_paths::partitions(path), node_paths::auto_increment_counters(path)}) {
+    if (keeps_name) tree.push_back(Operation::remove_tree(std::move(child)));
+  }
   co_return co_await remove_in_steps(std::move(tree));
 }
 
@@ -432,7 +481,7 @@ Task<Status> Coordinator::remove_abandoned_tables() {
   std::vector<Operation> writes;
   for (const TablePath& path : std::exchange(state_.abandoned_tables, {})) {
     log_info("coordinator", "removing nodes of an interrupted create or drop table={}", path);
-    STROM_CO_TRY(co_await remove_table_nodes(path));
+    STROM_CO_TRY(co_await remove_table_nodes(path, next_table(state_, path).has_value()));
   }
   for (std::string& path : std::exchange(state_.abandoned_entries, {}))
     writes.push_back(Operation::remove_tree(std::move(path)));

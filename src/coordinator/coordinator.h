@@ -58,6 +58,8 @@ class Coordinator {
   // Waits a limited time for the refill that the event must not disturb, if there is one, and then refuses
   // it.
   async::Task<Status> await_refill(const Event& event);
+  // It rises at both commits of a switch, so it is odd while the name has no table.
+  uint64_t switch_steps() const { return switch_steps_; }
   // What the answer would be now, without doing anything.
   Status check(const Event& event) const;
   // Sends the table's metadata to all live servers; kRequestTimeOut unless each confirms it in time.
@@ -106,8 +108,9 @@ class Coordinator {
     async::Instant since;
     std::string client;
     std::optional<Status> reply;
-    Answer answer;                   // once the reply is there
-    std::shared_ptr<Delivery> told;  // likewise: to the servers
+    Answer answer;                        // once the reply is there
+    std::shared_ptr<Delivery> told;       // likewise: to the servers
+    std::shared_ptr<Delivery> told_next;  // of the second commit of a switch
     bool awaits_copies = false;
     async::WaitList answered;
     std::function<void()> on_reply;
@@ -138,8 +141,10 @@ class Coordinator {
   async::Task<void> handle(std::shared_ptr<Pending> pending);
   async::Task<Status> commit(std::vector<metastore::Operation> writes, bool in_parts,
                              size_t preparations = 0);
-  async::Task<Status> commit_plan(Plan& made);
-  async::Task<Status> remove_table_nodes(TablePath path);
+  async::Task<Status> commit_plan(Plan& made, const Event& event);
+  async::Task<Status> decide_and_commit(Pending& pending);
+  async::Task<Status> complete_switch(TableId next, Pending& pending);
+  async::Task<Status> remove_table_nodes(TablePath path, bool keeps_name);
   async::Task<Status> remove_in_steps(std::vector<metastore::Operation> writes);
   async::Task<Status> remove_abandoned_tables();
   async::Task<Status> commit_at_once(std::vector<metastore::Operation> writes);
@@ -156,6 +161,7 @@ class Coordinator {
   Servers departed_;
   std::function<bool(ServerId)> defers_shrinks_;
   Status creation_refusal_;
+  uint64_t switch_steps_ = 0;
   bool leads_ = false;
   bool took_part_ = false;  // leads, or never will
   async::WaitList took_part_signal_;

@@ -60,6 +60,7 @@ struct CreateTable {
   std::vector<std::vector<ServerId>> assignment = {};  // the replicas of each bucket of a topic; empty: any
   bool with_defaults = false;                          // See plan/table_defaults.h.
   bool enforces_ttl = false;                           // See model::TableRegistration.
+  std::optional<ReplacementId> successor_of = std::nullopt;  // It creates the successor of this switch.
 };
 // Another bucket count for the partitions that are created from now on, or more buckets for a topic. See
 // rescale.h.
@@ -126,6 +127,23 @@ struct UndropTable {
   bool accept_loss = false;
   NodeData nodes = {};  // as in KeepDropped
 };
+// Drops and keeps a table, and gives its name to its successor, or to the predecessor that `undoes` has kept.
+struct SwitchTable {
+  TablePath path;
+  TableId table;
+  TableId next;
+  KeepReplaced keep;
+  std::optional<ReplacementId> undoes = std::nullopt;
+  bool accept_loss = false;
+  KeepDropped successor = {};                           // It is dropped for a moment, to change its name.
+  std::optional<PartitionSeal> rebuilt = std::nullopt;  // The successor has all rows of these leaders.
+  int64_t seal = 0;                                     // They have confirmed this one.
+};
+// Sets model::Refill::seal.
+struct SealTable {
+  TableId table;
+  int64_t seal = 0;
+};
 // An entry without a lake table goes with its data. Fails with kTableNotExist if there is no such entry.
 struct ChangeDropped {
   enum class Kind : uint8_t {
@@ -182,6 +200,7 @@ struct BeginRefill {
   ReplacementId id;
   model::RefillScope scope = {};
   bool with_rows = false;
+  bool is_switch = false;  // It only takes the ID.
 };
 // The scope's rows are from now on those of the successor, those that `undoes` has replaced, or none.
 struct DecideRefill {
@@ -405,7 +424,7 @@ using Event =
                  CancelRebalance, ContinueRebalance, TagServers, StopServer, CrashVerdict, MoveLeaders,
                  ReplicasFailed, RetryReplicas, ReplicasStopped, DeleteRecords, AttachSpans, ReturnBuckets,
                  StallVerdicts, UndropTable, ChangeDropped, ReserveTable, AttachTable, CreateView, DropView,
-                 ReleaseReplacements, BeginRefill, DecideRefill, AdvanceRefill>;
+                 ReleaseReplacements, BeginRefill, DecideRefill, AdvanceRefill, SwitchTable, SealTable>;
 
 // What an event that has an `Answer` is answered with, besides that it took place.
 using Answer =

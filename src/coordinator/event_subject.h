@@ -22,7 +22,8 @@ inline std::string event_subject(const Event& event) {
           return fmt::format(" table={}", one.path);
         } else if constexpr (std::is_same_v<Kind, UndropTable> || std::is_same_v<Kind, ChangeDropped> ||
                              std::is_same_v<Kind, ReleaseReplacements> || std::is_same_v<Kind, BeginRefill> ||
-                             std::is_same_v<Kind, DecideRefill> || std::is_same_v<Kind, AdvanceRefill>) {
+                             std::is_same_v<Kind, DecideRefill> || std::is_same_v<Kind, AdvanceRefill> ||
+                             std::is_same_v<Kind, SwitchTable> || std::is_same_v<Kind, SealTable>) {
           return fmt::format(" table_id={}", one.table);
         } else if constexpr (std::is_same_v<Kind, CreateView> || std::is_same_v<Kind, DropView>) {
           return fmt::format(" view={}", one.path);

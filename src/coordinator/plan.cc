@@ -7,7 +7,9 @@
 #include "coordinator/mirror_guard.h"
 #include "coordinator/rebalance/moves.h"
 #include "coordinator/replace/plan.h"
+#include "coordinator/replace/rebuild.h"
 #include "coordinator/replace/refill.h"
+#include "coordinator/replace/switch.h"
 #include "coordinator/views.h"
 #include "coordinator/wal/rules.h"
 #include "model/node_paths.h"
@@ -51,6 +53,10 @@ struct Planner {
   Plan operator()(const AdvanceRefill& event) const {
     return or_refusal(plan_advance_refill(state, event, input.now));
   }
+  Plan operator()(const SwitchTable& event) const {
+    return or_refusal(plan_switch_table(state, event, input.now));
+  }
+  Plan operator()(const SealTable& event) const { return or_refusal(plan_seal_table(state, event)); }
   Plan operator()(const ReserveTable& event) const {
     return plan_reserve_table(state, settings, event, input.now);
   }
@@ -117,6 +123,10 @@ struct Name {
     return event.kind == ChangeDropped::Kind::kForget ? "forget dropped table" : "delete dropped table";
   }
   std::string_view operator()(const ReleaseReplacements&) const { return "delete kept rows"; }
+  std::string_view operator()(const SwitchTable&) const { return "switch table"; }
+  std::string_view operator()(const SealTable& event) const {
+    return event.seal != 0 ? "hold writes" : "take writes";
+  }
   std::string_view operator()(const BeginRefill&) const { return "begin refill"; }
   std::string_view operator()(const DecideRefill& event) const {
     return event.undoes ? "undo" : "decide refill";

@@ -182,8 +182,8 @@ void check_bucket_counts(const Evidence& evidence, const Thresholds& limits, Fin
       {Level::kWarning, "too-few-buckets",
        fmt::format("a bucket is larger than {}, and one CPU core serves each bucket",
                    bytes_text(limits.bucket_bytes)),
-       "Give new partitions more buckets with `strom table alter --buckets`, mirror an unpartitioned table "
-       "into one with more (docs/guides/add-buckets.md), or lower table.log.ttl."},
+       "Give new partitions more buckets with `strom table alter --buckets`, rebuild the table with more "
+       "(docs/guides/add-buckets.md), or lower table.log.ttl."},
       [&](const TableStatus& table) { return table.max_bucket_bytes > limits.bucket_bytes; }, findings);
   report_tables(
       evidence,

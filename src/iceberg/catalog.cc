@@ -78,6 +78,10 @@ class IcebergCatalog final : public columnar::Catalog {
 
   std::unique_ptr<columnar::DroppedTables> dropped_tables() override { return metastore_->dropped_tables(); }
 
+  std::unique_ptr<columnar::Catalog> staged(const std::string& key) override {
+    return std::make_unique<IcebergCatalog>(metastore_->staged(key), store_);
+  }
+
   std::unique_ptr<lake::TableCopies> copies() override { return open_copies(*metastore_, store_); }
 
   Status alter_table(const model::TablePath& path, const model::TableDescriptor& previous,

@@ -193,7 +193,7 @@ class HadoopMetastore final : public Metastore {
 
   Status replace(const model::TablePath& path, const Metadata& base, const Json& document) override {
     STROM_TRY(parse_metadata(document));
-    const VersionFiles files(store_, location(path));
+    const VersionFiles files = versions_of(path);
     if (!STROM_TRY(files.create(base.version + 1, buffer_of(json::print(document)))))
       return make_error(ErrorCode::kStorage, "another commit to Iceberg table {} came first; retry", path);
     files.write_hint(base.version + 1);
@@ -201,12 +201,12 @@ class HadoopMetastore final : public Metastore {
   }
 
   Result<MetadataPtr> poll(const model::TablePath& path, const MetadataPtr& known) override {
-    if (known && STROM_TRY(VersionFiles(store_, location(path)).is_newest(*known))) return known;
+    if (known && STROM_TRY(versions_of(path).is_newest(*known))) return known;
     return load(path, known);
   }
 
   Result<bool> create(const model::TablePath& path, const NewTable& table) override {
-    const VersionFiles files(store_, location(path));
+    const VersionFiles files = versions_of(path);
     if (STROM_TRY(files.newest_listed()) != 0) return false;  // version 1 may have been trimmed
     Json document = {
         {"format-version", 2},
@@ -239,8 +239,7 @@ class HadoopMetastore final : public Metastore {
   }
 
   Status purge(const model::TablePath& path, const Metadata& current) override {
-    return lake::remove_all(store_, location(path),
-                            VersionFiles(store_, location(path)).path(current.version));
+    return lake::remove_all(store_, location(path), versions_of(path).path(current.version));
   }
 
   std::unique_ptr<columnar::DroppedTables> dropped_tables() override {
@@ -254,16 +253,22 @@ class HadoopMetastore final : public Metastore {
         store_, {warehouse_, [this](const model::TablePath& path) { return location(path); }, version});
   }
 
+  std::unique_ptr<Metastore> staged(const std::string& /*key*/) override {
+    auto view = std::make_unique<HadoopMetastore>(warehouse_, store_);
+    view->is_staged_ = true;
+    return view;
+  }
+
   Result<MetadataPtr> commit(const model::TablePath& path, const Metadata& base,
                              const Updates& updates) override {
-    const VersionFiles files(store_, location(path));
+    const VersionFiles files = versions_of(path);
     // An invalid property must not block the commit that corrects it.
     const auto parsed = Options::parse(base.properties);
     const Options options = parsed.ok() ? *parsed : Options{.trim_metadata = false};
     const int64_t version = base.version + 1;
     // An engine that has the table open needs the version that it read last.
     const MetadataLogOptions log{
-        .base_file = files.path(base.version),
+        .base_file = VersionFiles(store_, location(path)).path(base.version),
         .max_entries = static_cast<size_t>(std::max<int64_t>(options.previous_versions, 1)),
         .now_ms = store_.now_ms(),
         .min_age_ms = options.trim_metadata ? options.max_snapshot_age_ms : 0};
@@ -291,12 +296,17 @@ class HadoopMetastore final : public Metastore {
     return fmt::format("{}/{}/{}", warehouse_, path.database, path.table);
   }
 
+  VersionFiles versions_of(const model::TablePath& path) const {
+    return {store_,
+            is_staged_ ? fmt::format("{}/{}", location(path), columnar::kStagedDirectory) : location(path)};
+  }
+
   bool has_moved(const model::TablePath& path, const Metadata& metadata) const {
     return lake::normalize_path(metadata.location) != lake::normalize_path(location(path));
   }
 
   Result<MetadataPtr> read_current(const model::TablePath& path, const MetadataPtr& known) const {
-    const VersionFiles files(store_, location(path));
+    const VersionFiles files = versions_of(path);
     int64_t version = STROM_TRY(files.hint());
     for (int attempt = 0; attempt < kMaxLoadAttempts; ++attempt) {
       if (attempt > 0 || version == 0) version = STROM_TRY(files.newest_listed());
@@ -313,6 +323,7 @@ class HadoopMetastore final : public Metastore {
 
   std::string warehouse_;
   lake::Store& store_;
+  bool is_staged_ = false;
 };
 
 }  // namespace

@@ -168,6 +168,7 @@ class RebasingMetastore final : public Metastore {
     return files_.purge(path, current);
   }
   std::unique_ptr<columnar::DroppedTables> dropped_tables() override { return files_.dropped_tables(); }
+  std::unique_ptr<Metastore> staged(const std::string& key) override { return files_.staged(key); }
   Status replace(const model::TablePath& path, const Metadata& base, const Json& document) override {
     return files_.replace(path, base, document);
   }

@@ -37,6 +37,8 @@ class Metastore {
   virtual Status purge(const model::TablePath& path, const Metadata& current) = 0;
   // The metastore outlives the result.
   virtual std::unique_ptr<columnar::DroppedTables> dropped_tables() = 0;
+  // See columnar::Catalog::staged(). The metastore outlives the result.
+  virtual std::unique_ptr<Metastore> staged(const std::string& key) = 0;
   // The new metadata, or null if another commit came first. After an error, the updates may have been applied
   // or may still be (LAKE-4).
   virtual Result<MetadataPtr> commit(const model::TablePath& path, const Metadata& base,

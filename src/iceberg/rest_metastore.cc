@@ -104,6 +104,10 @@ Status purge_rest_table(RestClient& client, const model::TablePath& path) {
 }
 
 // A dropped table stays in its namespace, whose rights therefore suffice, and its files stay in place.
+model::TablePath staged_path(const columnar::DroppedName& name) {
+  return {name.path.database, fmt::format("{}__next_{}", name.path.table, name.key)};
+}
+
 class RenamedTables final : public columnar::DroppedTables {
  public:
   explicit RenamedTables(RestClient& client) : client_(client) {}
@@ -124,22 +128,71 @@ class RenamedTables final : public columnar::DroppedTables {
     return purge_rest_table(client_, renamed(name));
   }
 
+  Status publish(const columnar::DroppedName& name) override {
+    const RestResponse response = STROM_TRY(send_rename(staged_path(name), name.path));
+    if (response.succeeded() || reports_missing_table(staged_path(name), response)) return {};
+    return client_.failure(fmt::format("rename table {} to {}", staged_path(name), name.path), response);
+  }
+
+  // Neither table exists, so a catalog that can rename says just that.
+  Status check_can_move(const columnar::DroppedName& name) override {
+    const RestResponse response = STROM_TRY(send_rename(staged_path(name), renamed(name)));
+    if (reports_missing_table(staged_path(name), response)) return {};
+    return Error{ErrorCode::kUnsupportedVersion, client_.failure("rename a table", response).message};
+  }
+
  private:
   static model::TablePath renamed(const columnar::DroppedName& name) {
     return {name.path.database, fmt::format("{}__dropped_{}", name.path.table, name.key)};
   }
 
-  Status rename(const model::TablePath& from, const model::TablePath& to) {
+  Result<RestResponse> send_rename(const model::TablePath& from, const model::TablePath& to) {
     const auto identifier = [](const model::TablePath& path) {
       return Json{{"namespace", Json::array({path.database})}, {"name", path.table}};
     };
     const Json request = {{"source", identifier(from)}, {"destination", identifier(to)}};
-    const RestResponse response = STROM_TRY(client_.send({"tables/rename", json::print(request)}));
+    return client_.send({"tables/rename", json::print(request)});
+  }
+
+  Status rename(const model::TablePath& from, const model::TablePath& to) {
+    const RestResponse response = STROM_TRY(send_rename(from, to));
     if (response.succeeded()) return {};
     return client_.failure(fmt::format("rename table {} to {}", from, to), response);
   }
 
   RestClient& client_;
+};
+
+// A staged table is an ordinary one with another name.
+class StagedMetastore final : public Metastore {
+ public:
+  StagedMetastore(Metastore& catalog, std::string key) : catalog_(catalog), key_(std::move(key)) {}
+
+  lake::Store* store_of(const model::TablePath& path) override { return catalog_.store_of(name_of(path)); }
+  Result<MetadataPtr> load(const model::TablePath& path, const MetadataPtr& known) override {
+    return catalog_.load(name_of(path), known);
+  }
+  Result<bool> create(const model::TablePath& path, const NewTable& table) override {
+    return catalog_.create(name_of(path), table);
+  }
+  Status purge(const model::TablePath& path, const Metadata& current) override {
+    return catalog_.purge(name_of(path), current);
+  }
+  std::unique_ptr<columnar::DroppedTables> dropped_tables() override { return catalog_.dropped_tables(); }
+  std::unique_ptr<Metastore> staged(const std::string& key) override { return catalog_.staged(key); }
+  Result<MetadataPtr> commit(const model::TablePath& path, const Metadata& base,
+                             const Updates& updates) override {
+    return catalog_.commit(name_of(path), base, updates);
+  }
+  Status replace(const model::TablePath& path, const Metadata& base, const Json& document) override {
+    return catalog_.replace(name_of(path), base, document);
+  }
+
+ private:
+  model::TablePath name_of(const model::TablePath& path) const { return staged_path({path, key_}); }
+
+  Metastore& catalog_;
+  const std::string key_;
 };
 
 class RestMetastore final : public Metastore {
@@ -186,6 +239,10 @@ class RestMetastore final : public Metastore {
 
   std::unique_ptr<columnar::DroppedTables> dropped_tables() override {
     return std::make_unique<RenamedTables>(client_);
+  }
+
+  std::unique_ptr<Metastore> staged(const std::string& key) override {
+    return std::make_unique<StagedMetastore>(*this, key);
   }
 
   Result<MetadataPtr> commit(const model::TablePath& path, const Metadata& base,

@@ -2,9 +2,28 @@
 // module does not depend on Arrow. Lives on: the source's thread. Fluss has no counterpart.
 #pragma once
 
+#include "format/row/value.h"
+#include "model/lake_lineage.h"
 #include "model/table_info.h"
 
 namespace strom::ingest {
+
+// The rows of one snapshot of a log table's lake, always in the same order.
+class LakeHistory {
+ public:
+  // Those of a partition follow each other, and those of a bucket are in the order of their offsets.
+  struct Part {
+    std::optional<std::string> partition;
+    int32_t bucket = -1;  // It is negative if the part mixes buckets.
+    int64_t rows = 0;     // an upper bound
+  };
+
+  virtual ~LakeHistory() = default;
+  // Any thread may call this.
+  virtual const std::vector<Part>& parts() const = 0;
+  // Returns the part's next rows, or none at its end. Another part starts at its first row.
+  virtual Result<std::vector<format::RowValue>> read(size_t part) = 0;
+};
 
 class LakeAccess {
  public:
@@ -22,6 +41,10 @@ class LakeAccess {
   // Precedes the drop of a table whose name is needed again. If its lake table records no owner, this moves
   // that to where an undrop or a purge finds it. The server moves only those with an owner.
   virtual Status move_unowned_aside(const model::TableInfo& table) = 0;
+  // `snapshot` is the one that `record` names, or an earlier registered one. kLakeSnapshotNotExist.
+  virtual Result<std::unique_ptr<LakeHistory>> open_history(const model::TableInfo& table,
+                                                            const model::LakeRecord& record,
+                                                            int64_t snapshot) = 0;
 };
 
 }  // namespace strom::ingest

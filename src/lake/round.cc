@@ -30,6 +30,8 @@ class Round {
     const client::TieringHeartbeat permit{.worker = std::move(worker)};
     STROM_CO_TRY(co_await coordinator_.heartbeat(permit, deadline()));
     STROM_CO_TRY(co_await reconcile());
+    // The lake table has moved to its name, where the next round opens it.
+    if (was_unpublished_ && registered_) co_return true;
     if (table_.refill.is_active() && record_.node.refilled < table_.refill.count) co_return co_await refill();
     const bool has_late_updates =
         removal && client::may_get_late_updates(connection_, table_, removal->partition);
@@ -42,8 +44,8 @@ class Round {
     // Readers see the commits of other engines once a tiering snapshot follows them.
     const bool follows_others = seen_.current != seen_.snapshot;
     lake_.set_whole_round(removal != nullptr);
-    const Written written =
-        STROM_CO_TRY(co_await lake_.write(record_, follows_others || has_unreadable_rows()));
+    const bool always = follows_others || has_unreadable_rows() || was_unpublished_;
+    const Written written = STROM_CO_TRY(co_await lake_.write(record_, always));
     STROM_CHECK(written.commits || written.records == 0, "LAKE-1: {} has records without a commit",
                 table_.path);
     if (written.commits) {
@@ -54,7 +56,7 @@ class Round {
       log_info("lake", "committed snapshot table={} snapshot={} records={}", table_.path, registered_->id,
                written.records);
     }
-    if (defers_removal) co_return true;
+    if (defers_removal || was_unpublished_) co_return true;
     // LAKE-13: a removal waits for a round that reaches the high watermarks.
     const bool removes = removal != nullptr && !written.more && removal->schema == table_.schema_id;
     if (removes && !STROM_CO_TRY(co_await remove(removal, written.commits))) co_return true;
@@ -107,6 +109,8 @@ class Round {
   // LAKE-5, LAKE-11. The coordinator is asked first, so that what the lake then shows is at least as new.
   Task<Status> reconcile() {
     STROM_CO_TRY(co_await load_record());
+    was_unpublished_ = record_.node.is_unpublished();
+    lake_.set_unpublished(was_unpublished_);
     seen_ = STROM_CO_TRY(co_await lake_.refresh(record_.owner));
     LakeLineage lineage = model::judge_lineage(record_, record_, seen_);
     if (!model::is_sound(lineage)) {
@@ -232,6 +236,7 @@ class Round {
   model::LakeSighting seen_;
   std::optional<model::LakeSnapshotEntry> registered_;
   bool has_committed_ = false;
+  bool was_unpublished_ = false;
 };
 
 }  // namespace

@@ -35,6 +35,9 @@ class TableTiering {
   // Whether the last round committed nothing, and no rows have arrived since. It does not read the lake
   // table.
   virtual async::Task<bool> is_idle() { co_return false; }
+  // Says before refresh() that the table has no snapshot yet, and that its lake table may be staged. The
+  // next commit then has all rows, and its registration publishes it (REP-2).
+  virtual void set_unpublished(bool /*is_unpublished*/) {}
   // Reloads the lake table. Later commits carry `owner`.
   virtual async::Task<Result<model::LakeSighting>> refresh(std::string owner) = 0;
   // Whether the lake table, whose history has expired, has the rows that were registered. May read them all.

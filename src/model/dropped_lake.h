@@ -32,6 +32,7 @@ enum class DroppedLakeAction : uint8_t {
   kPurge,
   kPurgeOrphan,  // of a table that this cluster has dropped without an entry
   kVacate,       // moves it out of the way of a restored table
+  kPublish,      // gives the staged lake table of an existing table its name
 };
 
 struct DroppedLakeOutcome {

@@ -11,21 +11,28 @@ std::string DroppedTable::to_json() const {
   Json servers = Json::array();
   for (const auto& [server, incarnation] : incarnations)
     servers.push_back(Json{{"id", server.value}, {"incarnation", incarnation.value}});
-  return dump_json(Json{{"version", 1},
-                        {"table_id", id.value},
-                        {"database", path.database},
-                        {"table", path.table},
-                        {"dropped_time", dropped.value},
-                        {"expiration_time", expires.value},
-                        {"protected_until", protected_until.value},
-                        {"expired", expired},
-                        {"incomplete", incomplete},
-                        {"has_lake", has_lake},
-                        {"shares_lake", shares_lake},
-                        {"local_bytes", local_bytes},
-                        {"remote_bytes", remote_bytes},
-                        {"coordinator_epoch", coordinator_epoch.value},
-                        {"servers", std::move(servers)}});
+  Json document{{"version", 1},
+                {"table_id", id.value},
+                {"database", path.database},
+                {"table", path.table},
+                {"dropped_time", dropped.value},
+                {"expiration_time", expires.value},
+                {"protected_until", protected_until.value},
+                {"expired", expired},
+                {"incomplete", incomplete},
+                {"has_lake", has_lake},
+                {"shares_lake", shares_lake},
+                {"local_bytes", local_bytes},
+                {"remote_bytes", remote_bytes},
+                {"coordinator_epoch", coordinator_epoch.value},
+                {"servers", std::move(servers)}};
+  if (is_next) document["next"] = true;
+  if (replaced) {
+    document["replaced"] = {
+        {"id", replaced->id.value}, {"successor", replaced->successor.value}, {"rows", replaced->rows}};
+    if (replaced->undoes) document["replaced"]["undoes"] = replaced->undoes->value;
+  }
+  return dump_json(document);
 }
 
 Result<DroppedTable> DroppedTable::parse_json(std::string_view json) {
@@ -46,6 +53,15 @@ Result<DroppedTable> DroppedTable::parse_json(std::string_view json) {
   entry.local_bytes = STROM_TRY(object.int64("local_bytes"));
   entry.remote_bytes = STROM_TRY(object.int64("remote_bytes"));
   entry.coordinator_epoch = CoordinatorEpoch(STROM_TRY(object.int32("coordinator_epoch")));
+  entry.is_next = STROM_TRY(object.boolean_or("next", false));
+  if (const Json* member = object.find("replaced")) {
+    const JsonObject replaced(*member, kBadEntry, "switch of a dropped table");
+    entry.replaced = {ReplacementId(STROM_TRY(replaced.int64("id"))),
+                      TableId(STROM_TRY(replaced.int64("successor")))};
+    entry.replaced->rows = STROM_TRY(replaced.int64("rows"));
+    if (const auto undoes = STROM_TRY(replaced.optional_int64("undoes")))
+      entry.replaced->undoes = ReplacementId(*undoes);
+  }
   const Json& servers = *STROM_TRY(object.get("servers"));
   if (!servers.is_array()) return make_error(kBadEntry, "dropped table: expected an array 'servers'");
   for (const Json& element : servers) {

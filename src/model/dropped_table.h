@@ -3,18 +3,29 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "base/result.h"
 #include "model/ids.h"
 #include "model/node_paths.h"
+#include "model/refill.h"
 #include "model/server_life.h"
 #include "model/table_path.h"
 
 namespace strom::model {
 
 struct DroppedTable {
+  // The switch that has given its name to another table.
+  struct Replaced {
+    ReplacementId id;
+    TableId successor;
+    std::optional<ReplacementId> undoes = std::nullopt;
+    int64_t rows = -1;  // negative if unknown
+    friend bool operator==(const Replaced&, const Replaced&) = default;
+  };
+
   TableId id = {};
   TablePath path = {};
   Timestamp dropped = {};
@@ -28,6 +39,8 @@ struct DroppedTable {
   int64_t remote_bytes = -1;
   CoordinatorEpoch coordinator_epoch = {};
   std::map<ServerId, Incarnation> incarnations = {};  // of the tablet servers at the drop
+  std::optional<Replaced> replaced = std::nullopt;    // Its lake table then expires too.
+  bool is_next = false;                               // A switch has decided that it gets the name.
 
   Timestamp deadline() const { return expires < protected_until ? protected_until : expires; }
 

@@ -89,6 +89,7 @@ Status parse_own_lake_members(const JsonObject& own, LakeTableNode& node) {
   if (own.find("all_losses") != nullptr) node.may_lack_losses = false;
   node.holds_writes = own.find("holds_writes") != nullptr;
   node.is_foreign = own.find("foreign") != nullptr;
+  node.awaits_name = own.find("awaits_name") != nullptr;
   node.is_shared = own.find("shared") != nullptr;
   if (const Json* removal = own.find("removal"))
     node.removal = STROM_TRY(parse_prepared_removal(JsonObject(*removal, kLakeNodeError, kLakeNodeName)));
@@ -131,6 +132,7 @@ Json own_lake_members(const LakeTableNode& node) {
   if (node.refilled != 0) own["refilled"] = node.refilled;
   if (node.holds_writes) own["holds_writes"] = true;
   if (node.is_foreign) own["foreign"] = true;
+  if (node.awaits_name) own["awaits_name"] = true;
   if (node.is_shared) own["shared"] = true;
   for (const PartitionId id : node.kept_partitions) own["kept_partitions"].push_back(id.value);
   if (const std::optional<PreparedRemoval>& removal = node.removal) {

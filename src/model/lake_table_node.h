@@ -81,7 +81,11 @@ struct LakeTableNode {
   // The latest prepared offsets list these dropped partitions for an undo, and `lake_only_since` covers them.
   std::vector<PartitionId> kept_partitions = {};
   int64_t refilled = 0;  // the count of the last refill whose commit is registered
+  // A switch has given the table its name, and the lake table of that name may not be its own yet.
+  bool awaits_name = false;
 
+  // Returns whether the first commit is to give the lake table its name.
+  bool is_unpublished() const { return awaits_name && snapshots.empty(); }
   // Null if there is none.
   const LakeSnapshotEntry* latest() const { return snapshots.empty() ? nullptr : &snapshots.back(); }
   const LakeSnapshotEntry* latest_readable() const;

@@ -21,6 +21,10 @@ uint64_t mirror_number(const Properties& table) {
 Status check_mirror_writer(const TablePath& path, const Properties& table, uint64_t writer) {
   const std::optional<MirrorMark> mark = mirror_of(table);
   if (writer == (mark ? mark->writer() : 0)) return {};
+  // A writer may hear of a rebuild's switch before this leader does.
+  if (mark && writer == 0 && successor_number(path.table))
+    return make_error(ErrorCode::kLeaderNotAvailable, "the rebuild of {} is ending; retry",
+                      public_path(path));
   if (mark && writer == 0) return Error{ErrorCode::kInvalidTable, mirror_refusal(path, *mark)};
   return make_error(ErrorCode::kInvalidProducerId, "{} was promoted, or is the target of another pipeline",
                     path);

@@ -61,6 +61,8 @@ inline constexpr std::string_view kKafkaPrefix = "kafka.";  // followed by the k
 inline constexpr std::string_view kGroups = "groups";                   // a regular expression, as for topics
 inline constexpr std::string_view kWithoutHistory = "without-history";  // false, true
 inline constexpr std::string_view kWithDeletedRows = "with-deleted-rows";  // false, true
+inline constexpr std::string_view kRebuild =
+    "rebuild";  // the replacement's ID; see rebuild.h. It has no flag.
 }  // namespace pipeline_setting
 
 inline constexpr std::string_view kMirrorMode = "mirror";
@@ -124,7 +126,7 @@ struct Pipeline {
   bool reads_database() const;  // PostgreSQL or MySQL
   // Whether it has kMirrorMode. A mirror that does not read topics reads tables.
   bool mirrors() const;
-  // Returns the path of a target that is named as in PipelineTable::table.
+  // Returns the path of a target that is named as in PipelineTable::table. That of a rebuild is a successor.
   TablePath target_path(std::string_view table) const;
   std::string setting(std::string_view key, std::string_view absent = {}) const;
   // Returns the revision of the last resync that covers this target table, or 0. The worker keeps it in the

@@ -68,7 +68,7 @@ bool Refill::is_filling() const {
 }
 
 std::string Refill::to_json() const {
-  if (count == 0) return "";
+  if (!is_used()) return "";
   Json json{{"count", count},
             {"step", to_string(step)},
             {"time", time.value},
@@ -84,6 +84,8 @@ std::string Refill::to_json() const {
   for (const auto& [from, to] : periods) json["periods"].push_back({from.value, to.value});
   if (successor) json["successor"] = successor->value;
   if (undoes) json["undoes"] = undoes->value;
+  if (is_rebuilt) json["rebuilt"] = true;
+  if (seal != 0) json["seal"] = seal;
   if (held_since) json["held_since"] = held_since->value;
   if (held_snapshot) json["held_snapshot"] = *held_snapshot;
   return dump_json(json);
@@ -95,7 +97,7 @@ Result<Refill> Refill::parse_json(std::string_view json) {
   const Json document = STROM_TRY(parse_json_object(json, kBadRefill));
   const JsonObject object(document, kBadRefill, "refill");
   refill.count = STROM_TRY(object.int64("count"));
-  if (refill.count < 1 || refill.count > kMaxRefills)
+  if (refill.count < 0 || refill.count > kMaxRefills)
     return make_error(kBadRefill, "refill: invalid count {}", refill.count);
   refill.step = STROM_TRY(refill_enumerator<Step>(kRefillSteps, STROM_TRY(object.text("step"))));
   refill.time = Timestamp(STROM_TRY(object.int64("time")));
@@ -112,6 +114,8 @@ Result<Refill> Refill::parse_json(std::string_view json) {
   refill.swapped = Timestamp(STROM_TRY(object.int64("swapped")));
   refill.held_since = STROM_TRY(optional_refill_number<Timestamp>(object, "held_since"));
   refill.held_snapshot = STROM_TRY(object.optional_int64("held_snapshot"));
+  refill.is_rebuilt = STROM_TRY(object.boolean_or("rebuilt", false));
+  refill.seal = STROM_TRY(object.optional_int64("seal")).value_or(0);
   const Json* periods = object.find("periods");
   for (const Json& period : periods != nullptr ? *periods : Json::array()) {
     if (!period.is_array() || period.size() != 2 || !std::ranges::all_of(period, &Json::is_number_integer))

@@ -80,6 +80,9 @@ struct Refill {
   Timestamp swapped = kNoTimestamp;      // when any refill of the table has last replaced partitions
   std::optional<Timestamp> held_since = std::nullopt;   // An undo needs the records from this time on,
   std::optional<int64_t> held_snapshot = std::nullopt;  // and the lake's snapshots from this one on.
+  // These two are for a rebuild of the table (rebuild.h), and need no refill.
+  bool is_rebuilt = false;  // Neither records nor partitions expire.
+  int64_t seal = 0;  // Unless it is 0, leaders refuse all writes. It is new for each attempt to switch.
 
   // The table had neither its old rows nor its new ones from each first time until the second. The latest
   // come last.
@@ -102,10 +105,11 @@ struct Refill {
   }
   // Retention deletes no segment that has a record from this time on.
   Timestamp retained_since() const {
-    return is_active() ? Timestamp(INT64_MIN) : held_since.value_or(Timestamp(INT64_MAX));
+    return is_active() || is_rebuilt ? Timestamp(INT64_MIN) : held_since.value_or(Timestamp(INT64_MAX));
   }
 
-  // The text is empty before the table's first refill. kUnknownServerError.
+  bool is_used() const { return *this != Refill(); }
+  // The text is empty unless is_used(). kUnknownServerError.
   std::string to_json() const;
   static Result<Refill> parse_json(std::string_view json);
   friend bool operator==(const Refill&, const Refill&) = default;
@@ -131,7 +135,8 @@ struct RefillCut {
   friend bool operator==(const RefillCut&, const RefillCut&) = default;
 };
 
-// A successor's partitions have the bucket counts of their namesakes if it has this custom property.
+// A refill's successor has this custom property. If it is true, its partitions have the bucket counts of
+// their namesakes.
 inline constexpr std::string_view kSuccessorKeepsBucketsKey = "strom.successor.keeps-buckets";
 // Returns the options of a refill's successor, which has no index, and neither tiers nor expires. With a
 // lake, which gets expired rows too, it has no row TTL.

@@ -62,7 +62,7 @@ std::string TableRegistration::to_json() const {
   if (initial_bucket_count) json["initial_bucket_count"] = *initial_bucket_count;
   if (enforces_ttl) json["enforces_ttl"] = true;
   if (purged != kNoTimestamp) json["purged"] = purged.value;
-  if (refill.count > 0)
+  if (refill.is_used())
     json["refill"] = parse_json_object(refill.to_json(), ErrorCode::kUnknownServerError).value();
   json["properties"] = json_of(properties);
   json["custom_properties"] = json_of(custom_properties);

@@ -62,6 +62,8 @@ struct Replacement {
 };
 
 std::string_view to_string(Replacement::Kind kind);
+// The kind of a switch, whose record is the entry of the dropped table.
+inline constexpr std::string_view kSwitchKind = "replace";
 
 namespace node_paths {
 // The kept partitions are children of this node, as those of a table are of its node.

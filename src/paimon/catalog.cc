@@ -28,7 +28,7 @@ class FileCatalog final : public columnar::Catalog {
   Status create_table(const model::TablePath& path, const model::TableDescriptor& descriptor,
                       bool allow_data) override {
     const TableSchema wanted = STROM_TRY(new_schema(descriptor));
-    TableDirectory directory(store_, root_of(path));
+    TableDirectory directory = directory_of(path);
     const Result<TableSchemaPtr> existing = directory.latest_schema();
     if (!existing && existing.code() != ErrorCode::kTableNotExist) return existing.error();
     if (!existing && STROM_TRY(store_.create(directory.schema_path(0), wanted.serialize(store_.now_ms()))))
@@ -39,7 +39,7 @@ class FileCatalog final : public columnar::Catalog {
 
   Status check_new_table(const model::TablePath& path, const model::TableDescriptor& descriptor) override {
     STROM_TRY(new_schema(descriptor));
-    const Result<TableSchemaPtr> existing = TableDirectory(store_, root_of(path)).latest_schema();
+    const Result<TableSchemaPtr> existing = directory_of(path).latest_schema();
     if (!existing) return existing.code() == ErrorCode::kTableNotExist ? Status() : existing.error();
     TableSchema schema = **existing;
     return adopt(path, schema, descriptor, false);
@@ -47,7 +47,7 @@ class FileCatalog final : public columnar::Catalog {
 
   Status purge_table(const model::TablePath& path,
                      const std::function<bool(const std::string&)>& is_own) override {
-    TableDirectory directory(store_, root_of(path));
+    TableDirectory directory = directory_of(path);
     const Result<TableSchemaPtr> schema = directory.latest_schema();
     if (!schema) return schema.code() == ErrorCode::kTableNotExist ? Status() : schema.error();
     if (!is_own((*schema)->option(lake::kOwnerProperty))) return {};
@@ -55,7 +55,7 @@ class FileCatalog final : public columnar::Catalog {
   }
 
   Result<std::optional<columnar::LakeOwnership>> ownership(const model::TablePath& path) override {
-    TableDirectory directory(store_, root_of(path));
+    TableDirectory directory = directory_of(path);
     const Result<TableSchemaPtr> schema = directory.latest_schema();
     if (schema.code() == ErrorCode::kTableNotExist) return std::optional<columnar::LakeOwnership>();
     if (!schema) return schema.error();
@@ -78,6 +78,12 @@ class FileCatalog final : public columnar::Catalog {
         store_, {warehouse_, [this](const model::TablePath& path) { return root_of(path); }, version});
   }
 
+  std::unique_ptr<columnar::Catalog> staged(const std::string& /*key*/) override {
+    auto view = std::make_unique<FileCatalog>(store_, warehouse_, table_defaults_);
+    view->schemas_ = fmt::format("{}/schema", columnar::kStagedDirectory);
+    return view;
+  }
+
   std::unique_ptr<lake::TableCopies> copies() override {
     return open_copies(store_, [this](const model::TablePath& path) { return root_of(path); });
   }
@@ -86,7 +92,7 @@ class FileCatalog final : public columnar::Catalog {
                      const model::TableDescriptor& descriptor) override {
     const TableSchema before = STROM_TRY(schema_for(previous));
     const TableSchema after = STROM_TRY(schema_for(descriptor));
-    TableDirectory directory(store_, root_of(path));
+    TableDirectory directory = directory_of(path);
     if (const auto option = changed_immutable_option(before, after);
         option && !STROM_TRY(directory.snapshot_ids()).empty()) {
       return make_error(ErrorCode::kInvalidConfig,
@@ -115,7 +121,7 @@ class FileCatalog final : public columnar::Catalog {
   }
 
   Status evolve_table(const model::TablePath& path, const lake::Evolution& evolution) override {
-    TableDirectory directory(store_, root_of(path));
+    TableDirectory directory = directory_of(path);
     const bool has_snapshots = !STROM_TRY(directory.snapshot_ids()).empty();
     return update_schema(directory, [&](TableSchema& schema) {
       remove_secrets(schema, evolution.descriptor);
@@ -124,8 +130,8 @@ class FileCatalog final : public columnar::Catalog {
   }
 
   Result<std::unique_ptr<columnar::LakeTable>> open_table(const model::TableInfo& table) override {
-    auto directory =
-        std::make_shared<TableDirectory>(store_, root_of(model::lake_path(table.path, table.properties)));
+    auto directory = std::make_shared<TableDirectory>(
+        store_, root_of(model::lake_path(table.path, table.properties)), schemas_);
     TableSchemaPtr schema = STROM_TRY(directory->latest_schema());
     return std::unique_ptr<columnar::LakeTable>(
         std::make_unique<Table>(std::move(directory), std::move(schema), table));
@@ -144,6 +150,10 @@ class FileCatalog final : public columnar::Catalog {
     return fmt::format("{}/{}.db/{}", warehouse_, path.database, path.table);
   }
 
+  TableDirectory directory_of(const model::TablePath& path) const {
+    return {store_, root_of(path), schemas_};
+  }
+
   Result<TableSchema> new_schema(const model::TableDescriptor& descriptor) const {
     TableSchema wanted = STROM_TRY(schema_for(descriptor));
     for (const auto& [key, value] : table_defaults_) {
@@ -157,7 +167,7 @@ class FileCatalog final : public columnar::Catalog {
   Status adopt(const model::TablePath& path, TableSchema& schema, const model::TableDescriptor& descriptor,
                bool allow_data) {
     const TableSchema wanted = STROM_TRY(new_schema(descriptor));
-    TableDirectory directory(store_, root_of(path));
+    TableDirectory directory = directory_of(path);
     const bool has_data =
         !STROM_TRY(directory.snapshot_ids()).empty() || !STROM_TRY(tag_and_branch_paths(directory)).empty();
     const auto exists = [&](std::string_view reason) {
@@ -215,6 +225,7 @@ class FileCatalog final : public columnar::Catalog {
   lake::Store& store_;
   std::string warehouse_;
   OptionMap table_defaults_;
+  std::string schemas_ = "schema";
 };
 
 }  // namespace

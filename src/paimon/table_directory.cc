@@ -81,7 +81,8 @@ Result<std::string> TableDirectory::data_path(const TableSchema& schema, const D
 }
 
 Result<std::map<int64_t, fs::FileEntry>> TableDirectory::list_numbered(const std::string& kind) const {
-  const std::vector<fs::FileEntry> files = STROM_TRY(store_.list(path(kind)));
+  const std::vector<fs::FileEntry> files =
+      STROM_TRY(store_.list(kind == "schema" ? schemas_path_ : path(kind)));
   const std::string prefix = kind + "-";
   std::map<int64_t, fs::FileEntry> by_id;
   for (const fs::FileEntry& file : files) {

@@ -22,7 +22,9 @@ const DataFiles& files_in(const LiveFiles& files, const BucketKey& bucket);
 
 class TableDirectory {
  public:
-  TableDirectory(lake::Store& store, std::string root) : store_(store), root_(std::move(root)) {}
+  // `schemas` is relative to the root.
+  TableDirectory(lake::Store& store, std::string root, std::string schemas = "schema")
+      : store_(store), root_(std::move(root)), schemas_path_(path(schemas)) {}
 
   lake::Store& store() const { return store_; }
   // Set it only while no other thread uses the directory.
@@ -30,7 +32,7 @@ class TableDirectory {
   const lake::RowScope& rows() const { return rows_; }
   const std::string& root() const { return root_; }
   std::string path(std::string_view relative) const { return fmt::format("{}/{}", root_, relative); }
-  std::string schema_path(int64_t id) const { return path(fmt::format("schema/schema-{}", id)); }
+  std::string schema_path(int64_t id) const { return fmt::format("{}/schema-{}", schemas_path_, id); }
   std::string snapshot_path(int64_t id) const { return path(fmt::format("snapshot/snapshot-{}", id)); }
   std::string manifest_path(std::string_view name) const { return path(fmt::format("manifest/{}", name)); }
   Result<std::string> data_path(const TableSchema& schema, const DataFile& file) const;
@@ -79,6 +81,7 @@ class TableDirectory {
 
   lake::Store& store_;
   const std::string root_;
+  const std::string schemas_path_;
   lake::RowScope rows_;
   mutable std::mutex schemas_mutex_;
   mutable std::map<int64_t, TableSchemaPtr> schemas_;

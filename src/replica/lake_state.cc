@@ -94,6 +94,10 @@ bool LakeState::seal_for_drop(async::Duration duration) {
 }
 
 Status LakeState::check_writable() const {
+  // Unlike the next code, this one tells a client that the batch was not written.
+  if (replica_.table().refill.seal != 0)
+    return make_error(ErrorCode::kLeaderNotAvailable, "the rebuild of table {} is ending; retry",
+                      replica_.path().path);
   if (dropping_until_ != async::Instant() && replica_.loop().now() < dropping_until_)
     return make_error(ErrorCode::kNotLeaderOrFollower, "table {} is being dropped", replica_.path().path);
   if (holds_writes_ || end() > replica_.log().next_offset()) {

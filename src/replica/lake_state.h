@@ -45,6 +45,7 @@ class LakeState {
   bool seal_for(async::Duration duration);
   // Rejects writes for this long, whatever the lake has, and returns whether none is under way.
   bool seal_for_drop(async::Duration duration);
+  bool has_running_writes() const { return running_writes_ > 0; }
   Status check_writable() const;
 
  private:

@@ -244,7 +244,7 @@ std::shared_ptr<TableSchemas> ReplicaSet::schemas_of(const model::TableInfo& tab
     std::erase_if(schemas_, [](const auto& entry) { return entry.second.expired(); });
   auto& known = schemas_[table.table_id];
   auto schemas = known.lock();
-  if (schemas == nullptr) {
+  if (schemas == nullptr || schemas->path() != table.path) {
     schemas = std::make_shared<TableSchemas>(tables_, table.path);
     known = schemas;
   }

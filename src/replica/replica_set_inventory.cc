@@ -24,6 +24,15 @@ bool follows_incomplete_isr(const Leadership& order, model::ServerId server) {
   return order.state.leader != server && order.state.isr.size() < order.replicas.size();
 }
 
+bool needs_repair(const Replica& replica, const Leadership& order, model::ServerId server) {
+  const log::Log& log = replica.log();
+  if (order.state.leader != server) return log.damaged_segments() > 0;
+  // A leader that succeeds itself with an intact log has every row, also those above its high watermark.
+  const bool is_whole = replica.is_leader() && log.damaged_segments() == 0 &&
+                        order.state.leader_epoch == replica.leader_epoch().next();
+  return (order.accept_loss && !is_whole) || log.end_offset() < order.snapshot_offset;
+}
+
 }  // namespace
 
 log::LogSpec ReplicaSet::log_spec(const TableBucket& bucket) {
@@ -72,14 +81,10 @@ Task<Result<std::unique_ptr<log::Log>>> ReplicaSet::open_log(const Leadership& o
 Task<void> ReplicaSet::close_for_repair(const Leadership& order) {
   const auto found = replicas_.find(order.bucket);
   if (found == replicas_.end() || order.state.leader_epoch <= found->second->leader_epoch()) co_return;
-  const bool leads = order.state.leader == server_;
-  const log::Log& log = found->second->log();
-  // A leader that succeeds itself with an intact log has every row, also those above its high watermark.
-  const bool is_whole = found->second->is_leader() && log.damaged_segments() == 0 &&
-                        order.state.leader_epoch == found->second->leader_epoch().next();
-  const bool wanted = leads ? (order.accept_loss && !is_whole) || log.end_offset() < order.snapshot_offset
-                            : log.damaged_segments() > 0;
-  if (wanted || found->second->is_diskless()) co_await close_replica(found->second);
+  const Replica& replica = *found->second;
+  // A switch renames a successor, and its order may overtake the stop.
+  if (needs_repair(replica, order, server_) || replica.is_diskless() || replica.path() != order.path)
+    co_await close_replica(found->second);
 }
 
 Task<Status> ReplicaSet::prepare_role(Replica& replica, const Leadership& order) {

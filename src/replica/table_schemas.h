@@ -27,6 +27,7 @@ struct ReadSchema {
 class TableSchemas {
  public:
   TableSchemas(TableSource& source, model::TablePath path) : source_(source), path_(std::move(path)) {}
+  const model::TablePath& path() const { return path_; }
 
   async::Task<Result<std::shared_ptr<const model::Schema>>> schema(model::SchemaId id);
   // What the states of a primary-key table's buckets share. `table` is its newest description.

@@ -146,7 +146,7 @@ Status check_not_refilled(const ScanParts& parts, const std::vector<tier::Source
   const auto has_told = [](const tier::SourceBucket& bucket) { return bucket.refills.has_value(); };
   if (!table.is_partitioned() && !buckets.empty() && std::ranges::all_of(buckets, has_told)) return {};
   const model::TableInfo now = STROM_TRY(parts.source().ask(&client::Admin::table, table.path));
-  return now.table_id == table.table_id && now.refill.count > table.refill.count ? refilled_since(parts)
+  return now.table_id != table.table_id || now.refill.count > table.refill.count ? refilled_since(parts)
                                                                                  : Status();
 }
 

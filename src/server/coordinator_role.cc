@@ -21,6 +21,7 @@
 #include "server/coordinator/dropped_tables.h"
 #include "server/coordinator/recorded_log.h"
 #include "server/coordinator/replacements.h"
+#include "server/refill/rebuilds.h"
 #include "server/refill/refills.h"
 #include "server/stall/coordinator_monitor.h"
 #include "server/storage/sealed_logs.h"
@@ -108,11 +109,12 @@ struct CoordinatorRole::Term {
               own_address(options, address.endpoints)}),
         backup(home, coordinator, channels(peers, own), metrics),
         dropped(home, {coordinator, salvage, lake, channels(peers, own)}, metrics),
-        replacements(home, {coordinator, salvage, lake, channels(peers, own)}),
-        refills(home, coordinator, lake, replacements, channels(data_peers, own)),
+        replacements(home, {coordinator, salvage, lake, channels(peers, own)}, dropped),
+        refills(home, coordinator, lake, {dropped, replacements}, channels(data_peers, own)),
         pipelines({home.runtime(), home.loop(), coordinator, home.facts().ingest,
                    own_address(options, address.endpoints), metrics, [this] { backup.checkpoint_soon(); },
                    &control}),
+        rebuilds(home, {coordinator, pipelines, dropped, replacements, channels(data_peers, own)}),
         wal(home, coordinator, backup) {}
 
   Peers connect(const Services& home, const Options& options) {
@@ -143,6 +145,7 @@ struct CoordinatorRole::Term {
     co_await dropped.stop();
     co_await replacements.stop();
     co_await refills.stop();
+    co_await rebuilds.stop();
     co_await backup.stop();
     co_await wal.stop();
     co_await salvage.stop();
@@ -170,6 +173,7 @@ struct CoordinatorRole::Term {
   Replacements replacements;
   Refills refills;
   coordinator::Pipelines pipelines;
+  Rebuilds rebuilds;
   WalKeeper wal;
 };
 
@@ -281,6 +285,7 @@ Task<Status> CoordinatorRole::lead() {
   place_.dropped = {term, &term->dropped};
   place_.replacements = {term, &term->replacements};
   place_.refills = {term, &term->refills};
+  place_.rebuilds = {term, &term->rebuilds};
   term->backup.start_descriptors();
   if (own_ == nullptr && options_.get(option::kFastFailover)) term->crashes.start();
   if (own_ == nullptr) term->stalls.start();
@@ -299,6 +304,7 @@ Task<Status> CoordinatorRole::lead() {
     term->dropped.start();
     term->replacements.start();
     term->refills.start();
+    term->rebuilds.start();
     settle(Status());
     co_await term->coordinator.until_resigned(scope_.stop_source());
   }
@@ -318,6 +324,7 @@ Task<Status> CoordinatorRole::lead() {
   place_.dropped = nullptr;
   place_.replacements = nullptr;
   place_.refills = nullptr;
+  place_.rebuilds = nullptr;
   metrics_.take(term->coordinator);
   co_return began;
 }

@@ -4,7 +4,6 @@
 
 #include "base/logging.h"
 #include "base/parse_integer.h"
-#include "columnar/dropped_tables.h"
 #include "lake/store.h"
 #include "model/lake_lineage.h"
 
@@ -21,8 +20,26 @@ class LakeName {
   LakeName(columnar::Catalog& catalog, const model::DroppedLakes& dropped)
       : catalog_(catalog), dropped_(dropped), moved_(catalog.dropped_tables()) {}
 
+  Status check_switch(const model::TableDescriptor& descriptor) {
+    const columnar::DroppedName unused{dropped_.path, "0_0"};
+    const Status valid = catalog_.staged(unused.key)->check_new_table(dropped_.path, descriptor);
+    // The table that is replaced may still be staged itself.
+    if (valid.code() != ErrorCode::kLakeTableAlreadyExist) STROM_TRY(Status(valid));
+    const Occupant occupant = STROM_TRY(catalog_.ownership(dropped_.path));
+    if (const Table* holder = STROM_TRY(holder_of(occupant))) {
+      STROM_TRY(check_allowed(*holder));
+    } else if (occupant) {
+      STROM_TRY(catalog_.check_new_table(dropped_.path, descriptor));
+      return Error{ErrorCode::kUnsupportedVersion, "the lake catalog has an empty table of its name"};
+    }
+    return moved_->check_can_move(unused);
+  }
+
   Result<std::string> vacate(std::string_view unique) {
     const Occupant occupant = STROM_TRY(catalog_.ownership(dropped_.path));
+    for (const Table& table : dropped_.tables) {
+      if (!occupant) STROM_TRY(discard_staged(table));
+    }
     if (const Table* holder = STROM_TRY(holder_of(occupant))) {
       // A new table can reuse an empty lake table, which a catalog's administrator may have made for it.
       const Status moved = move_away(*holder);
@@ -40,6 +57,9 @@ class LakeName {
   Status move_back(model::TableId id) {
     const Table& table = entry(id);
     const Occupant occupant = STROM_TRY(catalog_.ownership(dropped_.path));
+    for (const Table& other : dropped_.tables) {
+      if (!occupant && &other != &table) STROM_TRY(discard_staged(other));
+    }
     const Table* holder = STROM_TRY(holder_of(occupant));
     if (holder != nullptr && holder != &table) STROM_TRY(move_away(*holder));
     if (!STROM_TRY(moved_->find(name_of(table)))) return {};
@@ -56,9 +76,18 @@ class LakeName {
     return {};
   }
 
+  Status publish(model::TableId id) {
+    const Table& table = entry(id);
+    const Occupant staged = STROM_TRY(catalog_.staged(name_of(table).key)->ownership(dropped_.path));
+    if (!staged || !staged->has_snapshots || !is_owner(table, staged->owner)) return {};
+    STROM_TRY(check_allowed(table));
+    return moved_->publish(name_of(table));
+  }
+
   Result<model::DroppedLakeOutcome> purge(model::TableId id) {
     const Table& table = entry(id);
     const Occupant occupant = STROM_TRY(catalog_.ownership(dropped_.path));
+    if (!occupant) STROM_TRY(discard_staged(table));
     const bool is_in_place =
         STROM_TRY(holder_of(occupant)) == &table && !(dropped_.is_in_use && is_blank(*occupant));
     const bool is_moved = STROM_TRY(moved_->find(name_of(table))).has_value();
@@ -101,16 +130,28 @@ class LakeName {
     return *found;
   }
 
-  // Another cluster may share the warehouse, and give a table the same ID.
   columnar::DroppedName name_of(const Table& table) const {
-    return {dropped_.path, fmt::format("{}_{}", table.id, table.created.value)};
+    return hidden_name(dropped_.path, table.id, table.created);
+  }
+
+  bool is_owner(const Table& table, const std::string& owner) const {
+    return model::is_same_lake_owner(owner, model::lake_owner(dropped_.cluster, table.id, table.created));
+  }
+
+  // All rows of a staged table are also on the servers, or in the place that it is being moved to or from.
+  Status discard_staged(const Table& table) {
+    Status allowed;
+    STROM_TRY(catalog_.staged(name_of(table).key)->purge_table(dropped_.path, [&](const std::string& owner) {
+      if (!owner.empty() && !is_owner(table, owner)) return false;
+      allowed = check_allowed(table);
+      return allowed.ok();
+    }));
+    return allowed;
   }
 
   const Table* stamped_holder(const columnar::LakeOwnership& occupant) const {
-    const auto found = std::ranges::find_if(dropped_.tables, [&](const Table& table) {
-      return model::is_same_lake_owner(occupant.owner,
-                                       model::lake_owner(dropped_.cluster, table.id, table.created));
-    });
+    const auto found = std::ranges::find_if(
+        dropped_.tables, [&](const Table& table) { return is_owner(table, occupant.owner); });
     return occupant.owner.empty() || found == dropped_.tables.end() ? nullptr : &*found;
   }
 
@@ -168,6 +209,15 @@ class LakeName {
 
 }  // namespace
 
+columnar::DroppedName hidden_name(model::TablePath lake_path, model::TableId id, model::Timestamp created) {
+  return {std::move(lake_path), fmt::format("{}_{}", id, created.value)};
+}
+
+Status check_lake_switch(columnar::Catalog& catalog, const model::DroppedLakes& dropped,
+                         const model::TableDescriptor& descriptor) {
+  return LakeName(catalog, dropped).check_switch(descriptor);
+}
+
 Result<std::string> vacate_lake_name(columnar::Catalog& catalog, const model::DroppedLakes& dropped,
                                      std::string_view unique) {
   if (dropped.tables.empty()) return std::string();
@@ -177,6 +227,17 @@ Result<std::string> vacate_lake_name(columnar::Catalog& catalog, const model::Dr
 Status move_lake_table_back(columnar::Catalog& catalog, const model::DroppedLakes& dropped,
                             model::TableId table) {
   return LakeName(catalog, dropped).move_back(table);
+}
+
+Status publish_lake_table(columnar::Catalog& catalog, const model::DroppedLakes& dropped,
+                          model::TableId table) {
+  return LakeName(catalog, dropped).publish(table);
+}
+
+Status purge_blank_lake_table(columnar::Catalog& catalog, const model::TablePath& path) {
+  const auto occupant = STROM_TRY(catalog.ownership(path));
+  if (!occupant || occupant->has_snapshots) return {};
+  return catalog.purge_table(path, [](const std::string& owner) { return owner.empty(); });
 }
 
 Result<model::DroppedLakeOutcome> purge_lake_table(columnar::Catalog& catalog,

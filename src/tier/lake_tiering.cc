@@ -7,6 +7,7 @@
 #include "fs/ownership.h"
 #include "model/lake_path.h"
 #include "tier/bucket_copy.h"
+#include "tier/dropped_lake.h"
 #include "tier/lake_rows.h"
 #include "tier/refill_plan.h"
 #include "tier/removal.h"
@@ -52,6 +53,10 @@ bool follows_whole_changelog(const model::TableInfo& table, const model::LakeRec
   return std::ranges::none_of(table.schema.primary_key(), is_rounded) && table.has_primary_key() &&
          table.options.changelog_image == model::ChangelogImage::kFull && !table.options.kv_ttl &&
          record.losses == 0 && std::ranges::all_of(plans, is_whole);
+}
+
+Error unfinished_commit() {
+  return {ErrorCode::kRequestTimeOut, "a bucket could not be read to its end, as one commit requires"};
 }
 
 }  // namespace
@@ -118,12 +123,28 @@ std::function<bool()> LakeTiering::timer() const {
   };
 }
 
+Result<columnar::Catalog*> LakeTiering::catalog() {
+  return staged_ != nullptr ? staged_.get() : STROM_TRY(resources_.warehouse_of(table_))->catalog.get();
+}
+
 Status LakeTiering::open() {
-  columnar::Catalog& catalog = *STROM_TRY(resources_.warehouse_of(table_))->catalog;
   // LAKE-10: completes an ALTER that did not reach the lake table.
-  STROM_TRY(catalog.evolve_table(model::lake_path(table_.path, table_.properties),
-                                 evolution_of(table_, lake::Evolution::Mode::kFollow)));
-  lake_ = STROM_TRY(catalog.open_table(table_));
+  STROM_TRY(STROM_TRY(catalog())->evolve_table(model::lake_path(table_.path, table_.properties),
+                                               evolution_of(table_, lake::Evolution::Mode::kFollow)));
+  lake_ = STROM_TRY(STROM_TRY(catalog())->open_table(table_));
+  return {};
+}
+
+// Only the coordinator creates and publishes a staged table.
+Status LakeTiering::open_staged(const std::string& owner) {
+  lake_.reset();
+  staged_.reset();
+  if (!is_unpublished_) return {};
+  const columnar::DroppedName name =
+      hidden_name(model::lake_path(table_.path, table_.properties), table_.table_id, table_.created);
+  auto view = STROM_TRY(catalog())->staged(name.key);
+  const auto found = STROM_TRY(view->ownership(name.path));
+  if (found && model::is_same_lake_owner(found->owner, owner)) staged_ = std::move(view);
   return {};
 }
 
@@ -131,7 +152,7 @@ Status LakeTiering::open() {
 // it.
 Task<bool> LakeTiering::is_idle() {
   return blocking([this] {
-    if (!idle_at_) return false;
+    if (!idle_at_ || lake_ == nullptr || staged_ != nullptr) return false;
     const auto buckets = reader_.buckets();
     const auto plans = buckets.ok() ? plan(*buckets, *idle_at_) : buckets.error();
     if (!plans.ok() || !plans->empty()) return false;
@@ -144,6 +165,7 @@ Task<bool> LakeTiering::is_idle() {
 Task<Result<model::LakeSighting>> LakeTiering::refresh(std::string owner) {
   return blocking([this, owner = std::move(owner)]() -> Result<model::LakeSighting> {
     STROM_CHECK(transaction_ == nullptr, "LAKE-2: {} is reloaded under a transaction", table_.path);
+    if (is_unpublished_ || staged_ != nullptr) STROM_TRY(open_staged(owner));
     const Status opened = lake_ == nullptr ? open() : Status();
     const Result<std::optional<lake::TieringSnapshot>> newest =
         opened.ok() ? lake_->refresh() : opened.error();
@@ -181,9 +203,8 @@ size_t LakeTiering::cached_bytes() const {
 Status LakeTiering::claim(const std::string& owner) {
   const lake::LakeHead before = lake_->head();
   if (is_claimed_ && before.owner == owner) return {};
-  columnar::Catalog& catalog = *STROM_TRY(resources_.warehouse_of(table_))->catalog;
-  STROM_TRY(catalog.evolve_table(model::lake_path(table_.path, table_.properties),
-                                 evolution_of(table_, lake::Evolution::Mode::kClaim, owner)));
+  STROM_TRY(STROM_TRY(catalog())->evolve_table(model::lake_path(table_.path, table_.properties),
+                                               evolution_of(table_, lake::Evolution::Mode::kClaim, owner)));
   is_claimed_ = true;
   if (STROM_TRY(lake_->refresh()) == before.tiering && lake_->head().current == before.current) return {};
   return make_error(ErrorCode::kFencedTieringEpoch, "the lake table changed during the round");
@@ -291,13 +312,14 @@ Task<Result<lake::Written>> LakeTiering::write(model::LakeRecord record, bool al
       position = STROM_TRY(end_at_source_commit(resources_.connection(), table_, buckets, record.offsets,
                                                 is_whole_round_, plans));
     // An empty lake table belongs to nobody until somebody has rows for it.
-    if (!plans.empty() || lake_->head().has_snapshots) STROM_TRY(claim(record.owner));
+    if (!plans.empty() || lake_->head().has_snapshots || is_unpublished_) STROM_TRY(claim(record.owner));
     if (plans.empty() && !always && !STROM_TRY(lake_->evolved_since_snapshot())) return lake::Written();
     STROM_CHECK(transaction_ == nullptr, "LAKE-1: {} has uncommitted rows of another round", table_.path);
     transaction_ = STROM_TRY(lake_->begin());
     if (follows_whole_changelog(table_, record, plans)) transaction_->set_changelog(record.owner);
-    lake::Written written =
-        STROM_TRY(copy(record, plans, position.empty() ? Pace::kTimed : Pace::kUntilFull));
+    const Pace usual = position.empty() ? Pace::kTimed : Pace::kUntilFull;
+    lake::Written written = STROM_TRY(copy(record, plans, staged_ != nullptr ? Pace::kWhole : usual));
+    if (staged_ != nullptr && written.more) return unfinished_commit();
     if (!written.more && !position.empty()) transaction_->set_source_position(position);
     return written;
   });
@@ -378,9 +400,7 @@ Task<Result<lake::Written>> LakeTiering::refill(model::LakeRecord record, lake::
     } else {
       written = STROM_TRY(rewrite(record, order));
     }
-    if (!written.more) return written;
-    return make_error(ErrorCode::kRequestTimeOut,
-                      "a bucket could not be read to its end, as one commit requires");
+    return written.more ? Result<lake::Written>(unfinished_commit()) : written;
   });
 }
 

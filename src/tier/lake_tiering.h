@@ -61,6 +61,7 @@ class LakeTiering final : public lake::TableTiering {
   LakeTiering(TieringResources& resources, model::TableInfo table);
 
   async::Task<bool> is_idle() override;
+  void set_unpublished(bool is_unpublished) override { is_unpublished_ = is_unpublished; }
   async::Task<Result<model::LakeSighting>> refresh(std::string owner) override;
   async::Task<Result<bool>> has_rows_of(model::LakeRecord record) override;
   async::Task<Result<lake::Written>> write(model::LakeRecord record, bool always) override;
@@ -82,7 +83,9 @@ class LakeTiering final : public lake::TableTiering {
   std::function<bool()> timer() const;
   Result<std::vector<BucketPlan>> plan(const std::vector<SourceBucket>& buckets,
                                        const model::LakeOffsets& tiered);
+  Result<columnar::Catalog*> catalog();
   Status open();
+  Status open_staged(const std::string& owner);
   Status claim(const std::string& owner);
   Result<Partitions> partitions_to_replace(const model::LakeRecord& record,
                                            const std::vector<BucketPlan>& plans);
@@ -94,10 +97,12 @@ class LakeTiering final : public lake::TableTiering {
   TieringResources& resources_;
   const model::TableInfo table_;
   const TableReader reader_;
+  std::unique_ptr<columnar::Catalog> staged_;  // It is null unless `lake_` is staged.
   std::unique_ptr<columnar::LakeTable> lake_;
   std::unique_ptr<columnar::Transaction> transaction_;
   bool is_claimed_ = false;
   bool is_whole_round_ = false;
+  bool is_unpublished_ = false;
   std::optional<model::LakeOffsets> idle_at_;       // if the last round committed nothing
   std::optional<lake::TieringSnapshot> compacted_;  // the policy found nothing to do in it
   int64_t next_orphan_cleanup_ms_;

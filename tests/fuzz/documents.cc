@@ -96,6 +96,13 @@ void lake_offsets_file(std::string_view json) {
   STROM_CHECK(again.ok() && again->offsets == file->offsets, "{} is written as {}", json, *written);
 }
 
+void refill_cut(std::string_view json) {
+  const auto cut = RefillCut::parse_json(TableId(7), json);
+  if (!cut.ok()) return;
+  const auto again = RefillCut::parse_json(TableId(7), cut->to_json());
+  STROM_CHECK(again.ok() && *again == *cut, "{} is written as {}", json, cut->to_json());
+}
+
 struct Kind {
   void (*run)(std::string_view json);
   std::vector<std::string> seeds;
@@ -145,6 +152,9 @@ const std::vector<Kind>& kinds() {
           {Replacement{.kind = Replacement::Kind::kOverwrite, .path = {"d", "t"}, .count = 1}.to_json()}),
       kind<Refill>({Refill{.count = 1, .scope = {{{{"p", "a"}}}}, .successor = TableId(2), .held_snapshot = 3}
                         .to_json()}),
+      {refill_cut,
+       {RefillCut{{{{TableId(7), PartitionId(2), BucketId(0)}, {Offset(1), Offset(9), Offset(4)}}}, 3}
+            .to_json()}},
       kind<KeepingEpochs>({KeepingEpochs{CoordinatorEpoch(1), CoordinatorEpoch(4)}.to_json()}),
       kind<ClusterMarker>({ClusterMarker{"3f2a"}.to_json(), ClusterMarker{"3f2a"}.to_gated_json()}),
       kind<FeatureList>({FeatureList{supported_features()}.to_json()}),

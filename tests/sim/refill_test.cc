@@ -1,16 +1,20 @@
-// An overwrite, a truncation and their undo leave a table with exactly its old rows or its new ones,
-// whichever process dies or stands still. STROM_SIM_SEED runs one seed alone.
+// An overwrite, a truncation, a switch, a rebuild and their undo leave a table with exactly its old rows or
+// its new ones, whichever process dies or stands still. STROM_SIM_SEED runs one seed alone.
 #include "client/refill.h"
 
 #include <gtest/gtest.h>
 
 #include "async/sim_net.h"
 #include "client/append_writer.h"
+#include "client/ingest.h"
 #include "client/kv_scanner.h"
 #include "client/log_scanner.h"
 #include "client/upsert_writer.h"
+#include "ingest/jobs.h"
 #include "model/node_paths.h"
+#include "model/rebuild.h"
 #include "tests/sim/object_store.h"
+#include "tests/sim/pipelines/ingest_children.h"
 #include "tests/sim/seeds.h"
 #include "tests/sim/sim_cluster.h"
 
@@ -108,11 +112,62 @@ struct Statements {
     co_return STROM_CO_TRY(co_await refill.leave(in_time())).step != client::RefillReport::Step::kBuilding;
   }
 
+  Task<Result<bool>> replace_table(Rows rows, async::StopSource* stop) const {
+    client::Refill refill(connection,
+                          STROM_CO_TRY(co_await client::Admin(connection).table(kRefilled, in_time())),
+                          shape.descriptor());
+    const auto obstacle = co_await refill.begin(in_time());
+    if (!obstacle.ok() || !obstacle->empty()) co_return false;
+    if ((co_await write(refill.successor(), rows)).ok()) (void)co_await refill.finish(2min, stop);
+    co_return STROM_CO_TRY(co_await refill.leave(in_time())).step != client::RefillReport::Step::kBuilding;
+  }
+
+  Task<Status> begin_rebuild(model::TableInfo table, int32_t buckets, model::ReplacementId* id) const {
+    *id = STROM_CO_TRY(co_await client::begin_rebuild(connection, table, in_time()));
+    STROM_CO_TRY(co_await client::alter_pipeline(
+        connection, {.pipeline = model::rebuild_pipeline(table, *id, buckets, {})}, in_time()));
+    co_return Status();
+  }
+
+  Task<Result<bool>> finish_rebuild(model::TableInfo table, model::ReplacementId id) const {
+    for (const Deadline limit = in_time(); !limit.passed(connection.loop());) {
+      if (STROM_CO_TRY(co_await client::advance_rebuild(connection, table, id, in_time())).step ==
+          client::RefillReport::Step::kDone)
+        co_return true;
+    }
+    co_return false;
+  }
+
+  // Writes new keys until `stop`, with one writer for as long as that works. Returns how often it has failed.
+  template <class Writer, class Add>
+  Task<Result<int>> keep_writing(Add add, int32_t* key, Rows* acknowledged, Rows* doubtful,
+                                 const bool* stop) const {
+    int failures = 0;
+    while (!*stop) {
+      const auto writer = STROM_CO_TRY(co_await Writer::open(connection, kRefilled, {}, in_time()));
+      Status written;
+      while (!*stop && written.ok()) {
+        const Rows rows{{"a", ++*key, 0}, {"b", ++*key, 0}, {"b", ++*key, 0}};
+        for (const auto& [partition, number, generation] : rows) {
+          if (written.ok())
+            written = co_await ((*writer).*add)(RowValue{{partition, number, generation}}, in_time());
+        }
+        if (written.ok()) written = co_await writer->flush(in_time());
+        (written.ok() ? acknowledged : doubtful)->insert(rows.begin(), rows.end());
+        co_await connection.pause(Millis(connection.random() % 300), in_time());
+      }
+      failures += written.ok() ? 0 : 1;
+      co_await writer->close();
+    }
+    co_return failures;
+  }
+
   Task<Result<bool>> undo(async::StopSource* stop) const {
     const auto listed = STROM_CO_TRY(co_await client::list_replacements(connection, kRefilled, in_time()));
     const auto undone =
         co_await client::undo_replacement(connection, kRefilled, listed.at(0).id.value(), false, in_time());
     if (!undone.ok()) co_return undone.error();
+    if (listed[0].is_switch()) co_return true;
     client::Refill refill(connection,
                           STROM_CO_TRY(co_await client::Admin(connection).table(kRefilled, in_time())),
                           undone->undo.value());
@@ -135,6 +190,7 @@ struct Site {
   ~Site() {
     run(world, admin.loop(), admin.close());
     EXPECT_TRUE(cluster.stop().ok());
+    children.stop();
   }
 
   // `holds` may itself run the world.
@@ -147,10 +203,15 @@ struct Site {
 
   async::SimWorld world;
   SimObjectStore store{world};
-  SimCluster cluster{
-      world,
-      3,
-      {.min_in_sync = 2, .replication_factor = 3, .object_store = &store, .writes_descriptors = true}};
+  IngestChildren children{world, {ingest::check_pipeline, ingest::run_pipeline}};
+  SimCluster cluster{world,
+                     3,
+                     {.min_in_sync = 2,
+                      .replication_factor = 3,
+                      .object_store = &store,
+                      .ingest = &children,
+                      .writes_descriptors = true,
+                      .options = {{"strom.ingest.worker-timeout", "3 s"}}}};
   SimClient admin{world, "admin", &cluster};
 };
 
@@ -201,6 +262,54 @@ class RefillRun {
     ASSERT_EQ(ask(user_.read()).value(), rows_);
   }
 
+  void switch_once() {
+    const bool undoes = before_ && world_.chance(0.4);
+    const Rows given = undoes ? *before_ : next_rows("");
+    async::StopSource stop;
+    const Result<bool> decided =
+        under_faults(undoes ? user_.undo(&stop) : user_.replace_table(given, &stop), stop);
+    ASSERT_TRUE(decided.ok()) << decided.error().message;
+    if (*decided) before_ = std::exchange(rows_, given);
+    const Rows later{{"a", ++later_keys_, generation_}};
+    ask(user_.write(kRefilled, later)).value();
+    rows_.insert(*later.begin());
+    ASSERT_EQ(ask(user_.read()).value(), rows_);
+  }
+
+  // Only a fault may end the writer, and no row may be there twice.
+  void rebuild_once(bool with_faults) {
+    const model::TableInfo before = table();
+    const auto buckets = static_cast<int32_t>(world_.random(1, 5));
+    Rows doubtful;
+    bool has_ended = false;
+    std::optional<Result<int>> failures;
+    async::TaskScope writing(loop());
+    loop().post([&] {
+      writing.spawn(
+          keep_result(user_.shape.is_keyed
+                          ? user_.keep_writing<client::UpsertWriter>(
+                                &client::UpsertWriter::upsert, &later_keys_, &rows_, &doubtful, &has_ended)
+                          : user_.keep_writing<client::AppendWriter>(
+                                &client::AppendWriter::append, &later_keys_, &rows_, &doubtful, &has_ended),
+                      failures));
+    });
+    model::ReplacementId id;
+    ask(user_.begin_rebuild(before, buckets, &id)).value();
+    async::StopSource stop;
+    const Result<bool> done = with_faults ? under_faults(user_.finish_rebuild(before, id), stop)
+                                          : ask(user_.finish_rebuild(before, id));
+    world_.run_for(1s);
+    has_ended = true;
+    ASSERT_TRUE(world_.run_until([&] { return failures && writing.running() == 0; }, 1h));
+    ASSERT_TRUE(done.ok() && *done) << (done.ok() ? "it does not end" : done.error().message);
+    EXPECT_TRUE(failures->ok() && (with_faults || **failures == 0));
+    EXPECT_EQ(table().bucket_count, buckets);
+    const Rows found = ask(user_.read()).value();
+    std::ranges::copy_if(doubtful, std::inserter(rows_, rows_.end()),
+                         [&](const Row& row) { return found.contains(row); });
+    ASSERT_EQ(found, rows_);
+  }
+
   void expect_nothing_outlives_its_deadline() {
     ask(client::purge_replacements(*connection_, kRefilled, user_.in_time())).value();
     EXPECT_EQ(table().refill.held_since, std::nullopt);
@@ -243,6 +352,7 @@ class RefillRun {
         world_.chance(0.5) ? leading : cluster.tablet_server(static_cast<int32_t>(world_.random(0, 2)));
     switch (world_.random(0, 3)) {
       case 0:
+        if (table_is_rebuilt()) site_.children.kill_newest_worker();
         loop().post([&stop] { stop.request_stop(); });
         world_.run_for(1ms);
         break;
@@ -260,6 +370,8 @@ class RefillRun {
     }
   }
 
+  bool table_is_rebuilt() { return site_.children.newest_worker() != nullptr; }
+
   std::string ask_health() {
     const Result<std::string> issues = run(world_, site_.admin.loop(), site_.admin.health());
     return !issues.ok() ? issues.error().message : issues->contains("_buckets") ? *issues : "";
@@ -269,13 +381,20 @@ class RefillRun {
     std::optional<Result<bool>> outcome;
     async::TaskScope scope(loop());
     loop().post([&] { scope.spawn(keep_result(std::move(statement), outcome)); });
-    const int64_t refills = table().refill.count;
+    const model::TableInfo before = table();
+    const auto is_decided = [&] {
+      const auto* node = site_.cluster.metadata().tree().find(model::node_paths::table(kRefilled));
+      const auto now = model::TableRegistration::parse_json(as_text(node->node.data));
+      return !now.ok() || now->table_id != before.table_id || now->refill.count != before.refill.count ||
+             now->refill.seal != 0;
+    };
     // Most faults hit the short time after the decision.
     if (world_.chance(0.7)) {
-      while (!outcome && table().refill.count == refills) world_.run_for(1ms);
+      world_.run_until([&] { return outcome || is_decided(); }, 1h);
     }
     for (uint64_t faults = world_.random(0, 2); faults > 0; --faults) {
-      world_.run_for(std::chrono::microseconds(world_.random(0, 30'000)));
+      const uint64_t longest = world_.chance(0.3) ? 1 : table_is_rebuilt() ? 1'000'000 : 30'000;
+      world_.run_for(std::chrono::microseconds(world_.random(0, longest)));
       cause_fault(stop);
     }
     EXPECT_TRUE(world_.run_until([&] { return outcome && scope.running() == 0; }, 1h));
@@ -301,6 +420,27 @@ TEST(Refill, LeavesExactlyTheOldRowsOrTheNewOnesThroughCrashesAndPauses) {
     for (int round = 0; round < 5 && !::testing::Test::HasFailure(); ++round) refills.replace_once();
     if (::testing::Test::HasFailure()) break;
     refills.expect_nothing_outlives_its_deadline();
+  }
+}
+
+TEST(Switch, LeavesExactlyTheOldTableOrTheNewOneThroughCrashesAndPauses) {
+  for (const uint64_t seed : seeds(8, 400)) {
+    SCOPED_TRACE(run_again(seed));
+    RefillRun switches(seed);
+    for (int round = 0; round < 5 && !::testing::Test::HasFailure(); ++round) switches.switch_once();
+    if (::testing::Test::HasFailure()) break;
+    switches.expect_nothing_outlives_its_deadline();
+  }
+}
+
+TEST(Rebuild, KeepsEachAcknowledgedRowOnceThroughCrashesAndPauses) {
+  for (const uint64_t seed : seeds(4, 200)) {
+    SCOPED_TRACE(run_again(seed));
+    RefillRun rebuilds(seed);
+    for (int round = 0; round < 4 && !::testing::Test::HasFailure(); ++round)
+      rebuilds.rebuild_once(round > 0);
+    if (::testing::Test::HasFailure()) break;
+    rebuilds.expect_nothing_outlives_its_deadline();
   }
 }
 

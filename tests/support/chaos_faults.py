@@ -160,6 +160,30 @@ def restore_table(run):
     cluster.admin.strom("table", "drop", name, "--purge")
 
 
+def overwrite_and_undo(run):
+    """A server dies between each statement and its undo. The writer then goes on with the old rows."""
+    cluster, writer = run.cluster, run.random.choice(run.table_writers)
+    table, flags = writer.table, cluster.s3_flags()
+    with run.writers_paused([writer]):
+        old = cluster.admin.rows("sql", f"FROM {table} ORDER BY ALL", *flags)
+        even = f"FROM {table} WHERE {writer.columns[0]} % 2 = 0"
+        for statement in (f"INSERT OVERWRITE {table} {even}", f"CREATE OR REPLACE TABLE {table} AS {even}"):
+            cluster.retry("sql", "--write", statement, *flags)
+            run.random.choice(cluster.roles).kill()
+            cluster.start_missing()
+            cluster.await_green()
+            found = cluster.admin.rows("sql", f"FROM {table} ORDER BY ALL", *flags)
+            assert found == [row for row in old if row[writer.columns[0]] % 2 == 0]
+            cluster.admin.strom("table", "undo", table)
+            assert cluster.admin.rows("sql", f"FROM {table} ORDER BY ALL", *flags) == old
+
+
+def rebuild_table(run):
+    """The writer goes on."""
+    cluster, writer = run.cluster, run.random.choice(run.table_writers)
+    cluster.retry("table", "rebuild", writer.table, "--buckets", 2 + run.step % 3)
+
+
 def rebalance(run):
     """Moves replicas too, by lowering and raising the replication factor of a table."""
     admin, table = run.cluster.admin, run.random.choice(run.replicated).table
@@ -198,7 +222,7 @@ def restore_without_disks(cluster):
 
 
 STALLS = [fill_disk, hang_disk, cut_off_from_object_store, cut_off_from_coordinator, close_firewall]
-UNDOING = [drop_and_undrop, delete_from_lake, restore_table]
+UNDOING = [drop_and_undrop, delete_from_lake, restore_table, overwrite_and_undo, rebuild_table]
 ALL = [
     *UNDOING,
     kill_tablet_server,

@@ -8,6 +8,7 @@
 #include "cli/admin/column_arguments.h"
 #include "cli/admin/dropped_tables.h"
 #include "cli/admin/health_report.h"
+#include "cli/admin/rebuild_command.h"
 #include "cli/admin/table_info.h"
 #include "cli/admin/table_list.h"
 #include "cli/admin/undo_command.h"
@@ -268,8 +269,7 @@ Command add_table_command(CLI::App& app) {
       ->add_option("--buckets", arguments->buckets,
                    "Number of buckets of the partitions that are created from now on. Java clients before "
                    "1.0.0 and the Python and Rust clients cannot use a rescaled table. A Kafka topic gets "
-                   "the added buckets at once. For an unpartitioned table, use `strom ingest create --mode "
-                   "mirror --buckets`.")
+                   "the added buckets at once. For an unpartitioned table, use `strom table rebuild`.")
       ->check(CLI::Range(1, INT32_MAX));
   add_repeated(*alter_app, "--set", arguments->set, "Set a property (key=value); may be repeated.");
   add_repeated(*alter_app, "--unset", arguments->unset,
@@ -283,7 +283,7 @@ Command add_table_command(CLI::App& app) {
   return choose({with_session(list_app, arguments, list), with_session(info_app, arguments, info),
                  with_session(create_app, arguments, create), with_session(alter_app, arguments, alter),
                  with_session(drop_app, arguments, drop), add_undrop_command(*group),
-                 add_undo_command(*group), add_purge_command(*group)});
+                 add_rebuild_command(*group), add_undo_command(*group), add_purge_command(*group)});
 }
 
 }  // namespace strom::app

@@ -114,9 +114,9 @@ Status run_table_undo(const UndoArguments& arguments, Session& session) {
 
 std::pair<CLI::App*, Command> add_undo_command(CLI::App& group) {
   auto arguments = std::make_shared<UndoArguments>();
-  CLI::App* command = group.add_subcommand(
-      "undo",
-      "Bring back the rows that an overwrite, a truncation, a dropped partition or an ALTER has removed.");
+  CLI::App* command = group.add_subcommand("undo",
+                                           "Bring back the rows that an overwrite, a truncation, CREATE OR "
+                                           "REPLACE, a dropped partition or an ALTER has removed.");
   add_table_argument(*command, arguments->name);
   CLI::Option* list =
       command->add_flag("--list", arguments->list, "List what can be undone, and until when.");

@@ -66,20 +66,6 @@ Result<Millis> parse_check_timeout(const std::string& text) {
                     format_duration(model::kMaxSourceCheckTimeout));
 }
 
-// The response comes only after the source check, so it needs a connection that waits longer than others.
-async::Task<Result<model::IngestJobResult>> send_checked_change(Session& session,
-                                                                model::PipelineChange change,
-                                                                Deadline deadline) {
-  client::ConnectionOptions options = session.connection().options();
-  options.request_timeout += change.check_timeout;
-  const auto connection = STROM_CO_TRY(co_await client::Connection::open(
-      session.runtime(), session.connection().loop(), std::move(options), deadline));
-  deadline.at = deadline.at + change.check_timeout;
-  auto result = co_await client::alter_pipeline(*connection, std::move(change), deadline);
-  co_await connection->close();
-  co_return result;
-}
-
 Status change_pipeline(PipelineAction action, const IngestArguments& arguments) {
   model::PipelineChange change{.action = action,
                                .pipeline = {.name = arguments.name, .database = arguments.name},

@@ -13,20 +13,6 @@ using model::IngestTableReport;
 
 namespace {
 
-// Returns the copied share of all rows, or nothing unless the source has estimated each unfinished table.
-std::optional<double> copied_share(const model::PipelineStatus& status) {
-  double left = 0;
-  for (const IngestTableReport& table : status.report.tables) {
-    if (table.state > model::IngestTableState::kCopying) continue;
-    if (!table.estimated_rows) return std::nullopt;
-    left +=
-        std::max(static_cast<double>(*table.estimated_rows) - static_cast<double>(table.copied_rows), 0.0);
-  }
-  if (left == 0) return std::nullopt;
-  const auto copied = static_cast<double>(status.total(&IngestTableReport::copied_rows));
-  return copied / (copied + left);
-}
-
 // A mirror's sync also needs its groups, its schemas, and the source of its promoted targets.
 std::string sync_obstacle(const model::PipelineReport& report) {
   if (!report.error.empty()) return report.error;
@@ -90,6 +76,34 @@ model::PipelineStatus narrowed(model::PipelineStatus status, const model::Pipeli
 }
 
 }  // namespace
+
+// Returns the copied share of all rows, or nothing unless the source has estimated each unfinished table.
+std::optional<double> copied_share(const model::PipelineStatus& status) {
+  double left = 0;
+  for (const IngestTableReport& table : status.report.tables) {
+    if (table.state > model::IngestTableState::kCopying) continue;
+    if (!table.estimated_rows) return std::nullopt;
+    left +=
+        std::max(static_cast<double>(*table.estimated_rows) - static_cast<double>(table.copied_rows), 0.0);
+  }
+  if (left == 0) return std::nullopt;
+  const auto copied = static_cast<double>(status.total(&IngestTableReport::copied_rows));
+  return copied / (copied + left);
+}
+
+// The response comes only after the source check, so it needs a connection that waits longer than others.
+async::Task<Result<model::IngestJobResult>> send_checked_change(Session& session,
+                                                                model::PipelineChange change,
+                                                                async::Deadline deadline) {
+  client::ConnectionOptions options = session.connection().options();
+  options.request_timeout += change.check_timeout;
+  const auto connection = STROM_CO_TRY(co_await client::Connection::open(
+      session.runtime(), session.connection().loop(), std::move(options), deadline));
+  deadline.at = deadline.at + change.check_timeout;
+  auto result = co_await client::alter_pipeline(*connection, std::move(change), deadline);
+  co_await connection->close();
+  co_return result;
+}
 
 // A worker that fails repeatedly looks healthy after each start, so new rows end a run of failures.
 Status PipelineWait::check(const model::PipelineStatus& status, int64_t rows) {

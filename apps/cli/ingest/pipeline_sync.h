@@ -30,6 +30,13 @@ class PipelineWait {
   int64_t most_rows_ = 0;
 };
 
+// Returns the share of the first copy that is done, if that is known.
+std::optional<double> copied_share(const model::PipelineStatus& status);
+// Sends a change for which the coordinator checks the source.
+async::Task<Result<model::IngestJobResult>> send_checked_change(Session& session,
+                                                                model::PipelineChange change,
+                                                                async::Deadline deadline);
+
 // Shows the progress on a terminal. Returns the status at the end, or why the state cannot arrive.
 Result<model::PipelineStatus> await_pipeline(Session& session, const std::string& name,
                                              model::PipelineSync wait, SyncLimits limits);

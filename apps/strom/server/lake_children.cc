@@ -35,7 +35,8 @@ Result<model::DroppedLakeOutcome> dropped_lake_response(const process::Message& 
 }
 
 process::Message catalog_request(const coordinator::LakeOperation& operation) {
-  constexpr std::string_view kKinds[] = {"create", "alter", "check", "evolve"};  // in the order of Kind
+  // They are in the order of Kind.
+  constexpr std::string_view kKinds[] = {"create", "alter", "check", "evolve", "check-switch"};
   const coordinator::LakeDdl& ddl = operation.ddl;
   process::Message request{{"op", kKinds[static_cast<size_t>(operation.kind)]},
                            {"database", ddl.path.database},
@@ -49,6 +50,7 @@ process::Message catalog_request(const coordinator::LakeOperation& operation) {
                             {"schema_id", table->schema_id.value}, {"tiered", table->tiered},
                             {"first_names", table->first_names},   {"owner", table->record.owner},
                             {"node", table->record.node.to_json()}};
+    request["staged"] = table->record.node.is_unpublished();
   }
   return request;
 }
@@ -155,7 +157,8 @@ Task<Status> LakeChildren::apply(coordinator::LakeOperation operation, model::Pr
 
 Task<Result<model::DroppedLakeOutcome>> LakeChildren::apply_to_dropped(
     coordinator::DroppedLakeOperation operation, model::Properties options, async::Deadline deadline) {
-  constexpr std::string_view kActions[] = {"move-back", "purge", "purge-orphan", "vacate"};  // as in the enum
+  constexpr std::string_view kActions[] = {"move-back", "purge", "purge-orphan", "vacate",
+                                           "publish"};  // as in the enum
   process::Message request{{"op", kActions[static_cast<size_t>(operation.action)]},
                            {"dropped", dropped_lakes_member(operation.dropped)}};
   if (operation.table) request["table_id"] = operation.table->value;

@@ -53,7 +53,7 @@ export interface Dropped {
 
 export interface Replacement {
   id: Int64;
-  kind: "drop-partition" | "alter" | "overwrite" | "truncate";
+  kind: "drop-partition" | "alter" | "overwrite" | "truncate" | "replace";
   summary: string;
   time: number;
   /** Null if `obstacle` says why it cannot be undone. */

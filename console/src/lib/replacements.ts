@@ -12,6 +12,12 @@ function partitions(names: string[]): string {
 
 /** Says what an undo brings back, and what it takes back. */
 export function undoEffects({ kind, scope, time, removed_partitions: removed, added_partitions: added }: Replacement): string[] {
+  if (kind === "replace") {
+    return [
+      `The undo brings back the table as it was before ${timestamp(time)}, with its columns, options and rows.`,
+      "The current table is dropped and kept, with every row written to it. Its readers and writers must restart.",
+    ];
+  }
   if (kind === "overwrite" || kind === "truncate") {
     const target = scope === null ? "the table" : `the partition ${scope}`;
     return [

@@ -39,6 +39,13 @@ Task<Status> read_moved_nodes(Metastore& store, async::EventLoop& loop, const St
     if (state.find_table(drop->path) == nullptr) co_return Status();
     drop->keep->nodes =
         STROM_CO_TRY(co_await read_moved_children(store, loop, node_paths::table(drop->path)));
+  } else if (auto* switched = std::get_if<SwitchTable>(&event)) {
+    switched->keep.how.nodes =
+        STROM_CO_TRY(co_await read_moved_children(store, loop, node_paths::table(switched->path)));
+    if (const TableState* successor = state.find_table(switched->next)) {
+      switched->successor.nodes =
+          STROM_CO_TRY(co_await read_moved_children(store, loop, node_paths::table(successor->path)));
+    }
   } else if (auto* undrop = std::get_if<UndropTable>(&event)) {
     undrop->nodes =
         STROM_CO_TRY(co_await read_moved_children(store, loop, node_paths::dropped_table(undrop->table)));

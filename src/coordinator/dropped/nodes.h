@@ -8,8 +8,8 @@
 
 namespace strom::coordinator {
 
-// Fills the `nodes` of a kept drop or an undrop, and leaves other events alone. No other event may be handled
-// before this one.
+// Fills the `nodes` of a kept drop, a switch or an undrop, and leaves other events alone. No other event may
+// be handled before this one.
 async::Task<Status> read_moved_nodes(metastore::Metastore& store, async::EventLoop& loop, const State& state,
                                      Event& event);
 

@@ -14,8 +14,15 @@ namespace strom::coordinator {
 bool needs_drop_seal(const State& state, const TableState& table);
 bool is_sealed_for_drop(const TableState& table, const PartitionSeal& seal, Timestamp now);
 // Adds to `plan` that the table is dropped, but keeps an entry.
-void keep_table(const State& state, const TableState& table, const KeepDropped& keep, Timestamp now,
-                Plan& plan);
+Status keep_table(const State& state, const TableState& table, const KeepDropped& keep, Timestamp now,
+                  Plan& plan);
+// These are its steps. An entry counts only once the table's node is empty, which keep_as() does last.
+Result<DroppedState> entry_of(const State& state, const TableState& table, const KeepDropped& keep,
+                              Timestamp now);
+void begin_keeping_tables(const State& state, Plan& plan);
+void copy_table_nodes(const DroppedState& dropped, const NodeData& nodes, Plan& plan);
+void keep_as(const State& state, const TableState& table, DroppedState dropped, Plan& plan);
+void put_entry(DroppedState dropped, Plan& plan);
 Plan plan_change_dropped(const State& state, const Settings& settings, const ChangeDropped& event,
                          Timestamp now);
 Plan plan_undrop_table(const State& state, const Settings& settings, const UndropTable& event,

@@ -300,8 +300,15 @@ Plan plan_undrop_table(const State& state, const Settings& settings, const Undro
   if ((risk || is_unchecked) && table->lake) {
     if (risk) table->lake = lake_node_after_loss(*table);
     if (is_unchecked) table->lake = after_salvage_check(*table->lake, true);
-    put_document(node_paths::lake_table(event.table), table->lake->to_json(), plan);
   }
+  // A switch does not wait for the lake catalog.
+  if (dropped.entry.is_next && (is_lake_table(*table) || table->lake) &&
+      movable_format(table->registration.properties)) {
+    if (!table->lake) table->lake.emplace();
+    table->lake->awaits_name = true;
+  }
+  if (table->lake && (risk || is_unchecked || table->lake != dropped.table.lake))
+    put_document(node_paths::lake_table(event.table), table->lake->to_json(), plan);
   for (const auto& [name, data] : event.nodes) put_document(node_paths::table(path) + name, data, plan);
   publish_table(state, *std::move(table), plan);
   for (const auto& [replica, failure] : state.failures) {

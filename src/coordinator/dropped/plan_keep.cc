@@ -27,23 +27,6 @@ bool may_have_transactions(const State& state, const TableState& table) {
          state.find_table(model::transaction_table_path()) != nullptr;
 }
 
-Operation put_entry(const model::DroppedTable& entry) {
-  return Operation::put(node_paths::dropped_entry(entry.id), to_buffer(entry.to_json()));
-}
-
-void copy_table_nodes(const DroppedState& dropped, const NodeData& nodes, Plan& plan) {
-  const TableState& table = dropped.table;
-  const std::string root = node_paths::dropped_table(table.id());
-  plan.writes.push_back(
-      Operation::put(node_paths::dropped_database(table.id()), to_buffer(dropped.database.to_json())));
-  plan.writes.push_back(Operation::put(root, to_buffer(table.registration.to_json())));
-  for (const auto& [name, data] : nodes) plan.writes.push_back(Operation::put(root + name, to_buffer(data)));
-  for (const auto& [name, partition] : table.partitions) {
-    plan.writes.push_back(Operation::put(fmt::format("{}/partitions/{}", root, name),
-                                         to_buffer(partition.registration.to_json())));
-  }
-}
-
 // An empty entry is none, so its other nodes can go in several steps.
 void forget_entry(TableId id, Plan& plan) {
   plan.writes.push_back(Operation::put(node_paths::dropped_entry(id), {}));
@@ -71,9 +54,8 @@ void expire_entry(const State& state, const Settings& settings, DroppedState dro
   table.buckets.clear();
   table.partitions.clear();
   table.lake.reset();
-  plan.writes.push_back(put_entry(dropped.entry));
   plan.removals.push_back(Operation::remove_tree(node_paths::dropped_table(id) + "/partitions"));
-  plan.changes.emplace_back(PutDropped{std::move(dropped)});
+  put_entry(std::move(dropped), plan);
 }
 
 }  // namespace
@@ -123,8 +105,8 @@ std::vector<const DroppedState*> dropped_named(const State& state, const TablePa
   return found;
 }
 
-void keep_table(const State& state, const TableState& table, const KeepDropped& keep, Timestamp now,
-                Plan& plan) {
+Result<DroppedState> entry_of(const State& state, const TableState& table, const KeepDropped& keep,
+                              Timestamp now) {
   DroppedState dropped{
       {.id = table.id(),
        .path = table.path,
@@ -141,28 +123,59 @@ void keep_table(const State& state, const TableState& table, const KeepDropped& 
       table,
       state.databases.at(table.path.database)};
   if (dropped.entry.incomplete && keep.protected_until != model::kNoTimestamp) {
-    plan.reply = make_error(
+    return make_error(
         ErrorCode::kRequestTimeOut,
         "timed out {} {}, so its drop could not be undone; check `strom cluster health` and retry",
         may_have_transactions(state, table) ? "waiting for the transactions and newest rows of table"
                                             : "uploading the newest rows of diskless table",
-        table.path);
-    return;
+        model::public_path(table.path));
   }
-  // An entry counts only once the table's node is empty, which comes last.
-  plan.in_parts = true;
+  return dropped;
+}
+
+void begin_keeping_tables(const State& state, Plan& plan) {
   const model::KeepingEpochs epochs{state.keeping_since.value_or(state.epoch), state.epoch};
   plan.writes.push_back(Operation::put(std::string(node_paths::kDroppedTables), to_buffer(epochs.to_json())));
-  copy_table_nodes(dropped, keep.nodes, plan);
-  plan.writes.push_back(put_entry(dropped.entry));
+}
+
+void copy_table_nodes(const DroppedState& dropped, const NodeData& nodes, Plan& plan) {
+  const TableState& table = dropped.table;
+  const std::string root = node_paths::dropped_table(table.id());
+  plan.writes.push_back(
+      Operation::put(node_paths::dropped_database(table.id()), to_buffer(dropped.database.to_json())));
+  plan.writes.push_back(Operation::put(root, to_buffer(table.registration.to_json())));
+  for (const auto& [name, data] : nodes) plan.writes.push_back(Operation::put(root + name, to_buffer(data)));
+  for (const auto& [name, partition] : table.partitions) {
+    plan.writes.push_back(Operation::put(fmt::format("{}/partitions/{}", root, name),
+                                         to_buffer(partition.registration.to_json())));
+  }
+}
+
+void put_entry(DroppedState dropped, Plan& plan) {
+  plan.writes.push_back(
+      Operation::put(node_paths::dropped_entry(dropped.entry.id), to_buffer(dropped.entry.to_json())));
+  plan.changes.emplace_back(PutDropped{std::move(dropped)});
+}
+
+void keep_as(const State& state, const TableState& table, DroppedState dropped, Plan& plan) {
+  announce_drop(state, table, plan);
+  put_entry(std::move(dropped), plan);
   plan.writes.push_back(Operation::put(node_paths::table(table.path), {}));
   plan.removals.push_back(Operation::remove_tree(node_paths::table(table.path)));
-  announce_drop(state, table, plan);
   for (const auto& [server, registration] : state.servers) {
     if (auto stops = closing_stops(table, server); !stops.empty())
       plan.sends.emplace_back(StopReplicas{server, std::move(stops)});
   }
-  plan.changes.emplace_back(PutDropped{std::move(dropped)});
+}
+
+Status keep_table(const State& state, const TableState& table, const KeepDropped& keep, Timestamp now,
+                  Plan& plan) {
+  DroppedState dropped = STROM_TRY(entry_of(state, table, keep, now));
+  plan.in_parts = true;
+  begin_keeping_tables(state, plan);
+  copy_table_nodes(dropped, keep.nodes, plan);
+  keep_as(state, table, std::move(dropped), plan);
+  return {};
 }
 
 Plan plan_change_dropped(const State& state, const Settings& settings, const ChangeDropped& event,
@@ -179,13 +192,16 @@ Plan plan_change_dropped(const State& state, const Settings& settings, const Cha
   if (event.kind == kProtect) {
     DroppedState next = found->second;
     next.entry.protected_until = event.until;
-    plan.writes.push_back(put_entry(next.entry));
-    plan.changes.emplace_back(PutDropped{std::move(next)});
+    put_entry(std::move(next), plan);
   } else if (event.kind == kForget) {
     if (entry.expired) forget_entry(event.table, plan);
-  } else if (!entry.expired) {
-    const Timestamp due = event.kind == kExpire ? entry.deadline() : entry.protected_until;
-    if (event.kind == kDeleteData || now >= due) expire_entry(state, settings, found->second, plan);
+  } else if (event.kind == kDeleteData) {
+    DroppedState purged = found->second;
+    if (entry.replaced) purged.entry.expires = purged.entry.protected_until = std::min(now, entry.expires);
+    if (!entry.expired) expire_entry(state, settings, purged, plan);
+    if (entry.expired && entry.replaced) put_entry(std::move(purged), plan);
+  } else if (!entry.expired && now >= (event.kind == kExpire ? entry.deadline() : entry.protected_until)) {
+    expire_entry(state, settings, found->second, plan);
   }
   return plan;
 }

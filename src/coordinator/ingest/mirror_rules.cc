@@ -10,6 +10,7 @@
 #include "coordinator/wal/rules.h"
 #include "model/mirror_report.h"
 #include "model/problem_list.h"
+#include "model/rebuild.h"
 
 namespace strom::coordinator {
 
@@ -31,11 +32,22 @@ Status check_new_target(const Coordinator& coordinator, const model::Pipeline& p
     return make_error(ErrorCode::kInvalidConfig,
                       "table.storage=object needs the remote log, but remote.data.dir is not set");
   }
-  Status planned = coordinator.check(CreateTable{pipeline.target_path(target.table), descriptor, true});
+  Status planned =
+      coordinator.check(CreateTable{.path = model::public_path(pipeline.target_path(target.table)),
+                                    .descriptor = descriptor,
+                                    .ignore_if_exists = true,
+                                    .successor_of = model::rebuild_of(pipeline)});
   return planned.code() == ErrorCode::kDatabaseNotExist ? Status() : planned;
 }
 
 }  // namespace
+
+Error rebuild_refusal(const model::Pipeline& pipeline) {
+  return make_error(
+      ErrorCode::kInvalidConfig,
+      "pipeline {0} rebuilds table {1}; `strom table rebuild {1}` finishes that, and --cancel ends it",
+      pipeline.name, model::rebuilt_path(pipeline));
+}
 
 const TableState* marked_table(const State& state, const model::Pipeline& pipeline,
                                const std::string& table) {
@@ -95,7 +107,7 @@ Status judge_mirror_plan(const Coordinator& coordinator, const model::Pipeline& 
     const Status valid = check_new_target(coordinator, pipeline, target);
     target.descriptor.clear();
     if (valid.ok()) continue;
-    if (valid.code() == ErrorCode::kNotCoordinatorLeader) return valid.error();
+    if (valid.code() == ErrorCode::kNotCoordinatorLeader || model::rebuild_of(pipeline)) return valid.error();
     target.action = model::mirror_action::kRefuse;
     plan.findings.push_back({"target_refused",
                              fmt::format("{} {}", pipeline.reads_topics() ? "topic" : "table", target.source),

@@ -35,5 +35,7 @@ Result<model::Pipeline> with_mirror_resync(const State& state, const PipelineRun
 // Refuses while targets are unpromoted, unless `force` is set. Returns what the user gives up by the drop.
 Result<std::vector<model::SourceWarning>> check_mirror_drop(const State& state, const PipelineRunner& runner,
                                                             bool force);
+// Returns the error for a request that does not apply to the pipeline of a rebuild.
+Error rebuild_refusal(const model::Pipeline& pipeline);
 
 }  // namespace strom::coordinator

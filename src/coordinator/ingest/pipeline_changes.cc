@@ -9,7 +9,9 @@
 #include "coordinator/ingest/repair_rules.h"
 #include "coordinator/ingest/rules.h"
 #include "coordinator/ingest/targets.h"
+#include "coordinator/replace/refill.h"
 #include "model/pipeline_rules.h"
+#include "model/rebuild.h"
 
 namespace strom::coordinator {
 
@@ -83,6 +85,9 @@ Task<Result<IngestJobResult>> Pipelines::apply(model::PipelineChange change) {
   using enum model::PipelineAction;
   if (change.action == kCreate) co_return co_await create(std::move(change));
   const Runner runner = STROM_CO_TRY(find(change.pipeline.name));
+  if (model::rebuild_of(runner->pipeline()) && change.action != kDrop && change.action != kPause &&
+      change.action != kResume)
+    co_return rebuild_refusal(runner->pipeline());
   if (change.action == kAlter) co_return co_await alter(*runner, std::move(change));
   if (change.action == kDrop) co_return co_await drop(*runner, change.force);
   if (change.action == kVerify) co_return co_await verify(*runner, std::move(change));
@@ -230,10 +235,23 @@ Task<Result<IngestJobResult>> Pipelines::prepare(Pipeline& pipeline, const model
   co_return found;
 }
 
+Status Pipelines::check_rebuild(const Pipeline& pipeline) const {
+  const TablePath path = model::rebuilt_path(pipeline);
+  const TableState* table = context_.coordinator.state().find_table(path);
+  if (table == nullptr || model::rebuild_pipeline_name(table->id()) != pipeline.name)
+    return make_error(ErrorCode::kTableNotExist, "table {} was dropped or replaced", path);
+  const Runner writer = writer_of(path);
+  const std::string reason = writer != nullptr ? fmt::format("pipeline {} writes it", writer->pipeline().name)
+                                               : why_no_refill(*table);
+  if (reason.empty()) return {};
+  return make_error(ErrorCode::kInvalidTable, "table {} cannot be rebuilt, because {}", path, reason);
+}
+
 Task<Result<IngestJobResult>> Pipelines::create(model::PipelineChange change) {
   StoredPipeline stored{with_definition({}, change.pipeline), {}};
   Pipeline& pipeline = stored.pipeline;
   STROM_CO_TRY(check_definition(context_.coordinator, pipeline));
+  if (model::rebuild_of(pipeline)) STROM_CO_TRY(check_rebuild(pipeline));
   const auto options = context_.options().altered(context_.coordinator.state().config.entries);
   if (options.ok() && pipeline.reads_database()) set_switched_defaults(pipeline, *options);
   if (runners_.contains(pipeline.name)) {
@@ -292,7 +310,7 @@ Task<Result<IngestJobResult>> Pipelines::alter(PipelineRunner& runner, model::Pi
 Task<Result<IngestJobResult>> Pipelines::drop(PipelineRunner& runner, bool force) {
   Pipeline pipeline = runner.pipeline();
   IngestJobResult result;
-  if (pipeline.mirrors())
+  if (pipeline.mirrors() && !model::rebuild_of(pipeline))
     result.warnings = STROM_CO_TRY(check_mirror_drop(context_.coordinator.state(), runner, force));
   pipeline.paused = true;
   pipeline.pause_reason = "its drop has not finished";

@@ -6,6 +6,7 @@
 #include "coordinator/ingest/mirror_rules.h"
 #include "coordinator/ingest/pipelines.h"
 #include "coordinator/ingest/promoter.h"
+#include "model/rebuild.h"
 
 namespace strom::coordinator {
 
@@ -17,7 +18,7 @@ constexpr async::Duration kMarkRetryPause = std::chrono::seconds(1);
 constexpr size_t kReleasesAtOnce = 256;
 
 bool may_mark(const PipelineRunner& runner, const TablePath& path) {
-  const std::string name = path.to_string();
+  const std::string name = model::public_path(path).to_string();
   return !runner.mirror().is_promoted(name) &&
          std::ranges::count(runner.checkpoint().tables, name, &model::PipelineTable::table) > 0;
 }
@@ -26,6 +27,7 @@ bool may_mark(const PipelineRunner& runner, const TablePath& path) {
 
 Task<Result<model::PromotionResult>> Pipelines::promote(model::PromotionRequest request) {
   const Runner runner = STROM_CO_TRY(find(request.pipeline));
+  if (model::rebuild_of(runner->pipeline())) co_return rebuild_refusal(runner->pipeline());
   Promoter promoter(context_, store_, writes_, *runner, scope_);
   co_return co_await promoter.run(std::move(request));
 }
@@ -47,7 +49,8 @@ Status Pipelines::admit_mark(CreateTable& event) const {
                       model::kMirrorKey);
   }
   // Flink's CREATE TABLE LIKE copies all options, and means an ordinary table.
-  if (!may_mark(*owner, event.path)) event.descriptor.properties.erase(model::kMirrorKey);
+  if (!may_mark(*owner, event.path) || event.successor_of != model::rebuild_of(owner->pipeline()))
+    event.descriptor.properties.erase(model::kMirrorKey);
   return {};
 }
 
@@ -72,6 +75,9 @@ Task<Status> Pipelines::change_target(model::TargetChange change, std::function<
                          "{} does not belong to pipeline {}, so it was left as it is", change.path,
                          pipeline.name);
   }
+  if (change.action == kDrop && model::successor_number(change.path.table))
+    co_return co_await context_.coordinator.submit(
+        DropTable{.path = change.path, .id = table->id(), .is_successor = true});
   if (change.action == kDrop) co_return co_await drop();
   AlterTable event = mark_event(*table, change.action == kClaim ? std::optional(own) : std::nullopt);
   STROM_CO_TRY(co_await context_.coordinator.submit(std::move(event)));
@@ -95,7 +101,7 @@ Pipelines::StrayMarks Pipelines::stray_marks() const {
   StrayMarks stray;
   for (const auto& [path, table] : context_.coordinator.state().tables) {
     const std::optional<model::MirrorMark> mark = model::mirror_of(table.registration.properties);
-    if (!mark) continue;
+    if (!mark || model::successor_number(path.table)) continue;
     const Runner owner = owner_of(*mark);
     if (owner == nullptr || owner->mirror().is_promoted(path.to_string())) {
       stray.releases.push_back(mark_event(table, std::nullopt));

@@ -3,6 +3,7 @@
 #include "base/logging.h"
 #include "coordinator/ingest/release.h"
 #include "model/logical_type.h"
+#include "model/rebuild.h"
 
 namespace strom::coordinator {
 
@@ -97,6 +98,14 @@ Task<Result<model::PipelineSync>> Pipelines::sync(std::string name, model::Pipel
   co_return co_await runner->sync(std::move(wait));
 }
 
+std::vector<model::Pipeline> Pipelines::rebuilds() const {
+  std::vector<model::Pipeline> found;
+  for (const auto& [name, runner] : runners_) {
+    if (model::rebuild_of(runner->pipeline())) found.push_back(runner->pipeline());
+  }
+  return found;
+}
+
 bool Pipelines::has_worker(const std::string& name) const {
   return std::ranges::any_of(runners_, [&](const auto& entry) { return entry.second->has_worker(name); });
 }
@@ -104,6 +113,7 @@ bool Pipelines::has_worker(const std::string& name) const {
 Pipelines::Runner Pipelines::writer_of(const TablePath& table) const {
   for (const auto& [name, runner] : runners_) {
     const bool mirrors = runner->pipeline().mirrors();
+    if (model::rebuild_of(runner->pipeline())) continue;
     if ((mirrors || runner->pipeline().database == table.database) &&
         std::ranges::count(runner->checkpoint().tables, mirrors ? table.to_string() : table.table,
                            &model::PipelineTable::table) > 0)

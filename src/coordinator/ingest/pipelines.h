@@ -28,6 +28,7 @@ class Pipelines {
   Result<std::vector<model::PipelineStatus>> list(const std::optional<std::string>& name) const;
   async::Task<Result<model::PipelineSync>> sync(std::string name, model::PipelineSync wait);
   async::Task<Result<model::IngestOrders>> heartbeat(model::IngestHeartbeat heartbeat);
+  std::vector<model::Pipeline> rebuilds() const;
   bool has_worker(const std::string& name) const;
   // Keeps new pipelines from the source IDs of another cluster's first `count`, which a restored log may
   // have.
@@ -83,6 +84,7 @@ class Pipelines {
                                                            const model::PipelineChange& change);
   Status check_tables_are_free(const model::Pipeline& pipeline,
                                const std::vector<model::PipelineTable>& tables) const;
+  Status check_rebuild(const model::Pipeline& pipeline) const;
   Status check_running() const;
 
   const IngestContext context_;

@@ -63,7 +63,7 @@ Lake::Lake(async::Runtime& runtime, async::EventLoop& loop, Surroundings around)
       registry_(runtime, loop, around.files, around.coordinator, around.control, scope_.stop_source()),
       schedule_(tiering_config_of(around.coordinator.settings())),
       verifier_(around.coordinator, registry_, schedule_, around.port, scope_),
-      catalog_(loop) {
+      catalog_(around.coordinator, around.port, scope_) {
   if (port_ == nullptr) return;
   supervisor_.emplace(
       loop, "tiering",
@@ -84,6 +84,7 @@ void Lake::start() {
   scope_.spawn(verifier_.run());
   scope_.spawn(expire_partitions());
   scope_.spawn(finish_schema_changes());
+  scope_.spawn(keep_naming());
 }
 
 void Lake::request_stop() {
@@ -112,10 +113,15 @@ void Lake::refresh_tables() {
   bool needs_worker = false;
   for (const auto& [path, table] : coordinator_.state().tables) {
     if (!is_lake_table(table) || !table.registration.properties.contains(model::kLakeFormatKey)) continue;
-    const TieringSchedule::Spec& spec = specs[table.id()] = tiering_spec_of(table, time.wall);
+    TieringSchedule::Spec& spec = specs[table.id()] = tiering_spec_of(table, time.wall);
+    spec.awaits_lake_table = awaits_lake_table(table);
     needs_worker = needs_worker || !spec.flink_only;
   }
   loaded_ = true;
+  std::erase_if(namings_, [&](const auto& entry) {
+    const TableState* table = coordinator_.state().find_table(entry.first);
+    return table == nullptr || !awaits_lake_name(*table);
+  });
   schedule_.set_tables(specs, time);
   registry_.forget_dropped();
   std::erase_if(logged_errors_, [&](const auto& entry) { return !specs.contains(entry.first); });
@@ -179,6 +185,7 @@ bool Lake::lacks_worker(const TieringSchedule::Table& tiering) const {
   const TieringWorker strom{"", true};
   const TieringWorker flink{"", false};
   const async::Instant time = loop_.now();
+  if (tiering.spec.awaits_lake_table) return false;
   if (schedule_.may_get(strom, tiering) && time < strom_worker_expires_) return false;
   if (schedule_.may_get(flink, tiering)) {
     return time >= flink_job_expires_ && time >= tiering.added + schedule_.timeout_of(strom);
@@ -263,6 +270,11 @@ Result<LakeOverview> Lake::overview(const std::optional<TablePath>& path) {
     if (const LakeDoubt* doubt = verifier_.doubt(id)) one.unverified = doubt->reason;
     one.holds_writes = table->lake && table->lake->holds_writes;
     one.lacks_worker = lacks_worker(tiering);
+    if (const auto naming = namings_.find(id); naming != namings_.end() && !naming->second.ok()) {
+      one.tiering.state = model::TieringState::kFailed;
+      one.tiering.error = one.unverified = naming->second.error().message;
+      one.tiering.error_time = result.now;
+    }
     result.tables.push_back(std::move(one));
     if (schedule_.may_get({"", true}, tiering))
       result.worker_seen = std::max(result.worker_seen, strom_worker_seen_);

@@ -6,7 +6,7 @@
 
 #include <set>
 
-#include "async/turns.h"
+#include "coordinator/lake/catalog.h"
 #include "coordinator/lake/config.h"
 #include "coordinator/lake/ports.h"
 #include "coordinator/lake/registry.h"
@@ -78,18 +78,7 @@ class Lake {
 
   // Coordinator::submit() for CreateTable and AlterTable: with the lake catalog's part, if any.
   async::Task<Status> submit_ddl(Event event, std::string client = {});
-  // Submits the event once the table's lake table, if it has one, is back under its name.
-  async::Task<Status> submit_undrop(UndropTable event, std::string client);
-  // Makes room for the lake table of a table that is being restored, unless `dry_run`. Returns nothing if no
-  // dropped table has had that name, and otherwise DroppedLakeOutcome::location.
-  async::Task<Result<std::optional<std::string>>> vacate(TablePath lake_path, model::LakeFormat format,
-                                                         bool dry_run);
-  // Deletes a dropped table's lake table, and then its entry, whose data is deleted already.
-  async::Task<Result<model::DroppedLakeOutcome>> purge_dropped(TableId table, std::string client);
-  // Fails if the lake table of this table, which may be dropped, may still be another cluster's.
-  Status check_purge(TableId table) const;
-  // Deletes the lake table of a table that was dropped without an entry, and returns that table's ID.
-  async::Task<Result<std::optional<TableId>>> purge_orphan(TablePath path, std::optional<TableId> table);
+  LakeCatalog& catalog() { return catalog_; }
   Result<LakeHeartbeatResult> heartbeat(const LakeHeartbeat& request);
   // Like heartbeat(), but an assigned round fails at once without a release permit, since rounds expire
   // snapshots.
@@ -98,6 +87,9 @@ class Lake {
   LakeVerifier& verifier() { return verifier_; }
   // LakeRegistry::prepare(), after the lineage check that the Flink job does not make itself.
   async::Task<Result<std::string>> prepare(TableId table, model::LakeOffsets offsets, LakePreparation how);
+  // LakeRegistry::commit(), after the publication of a staged lake table.
+  async::Task<Status> commit(TableId id, model::LakeSnapshotEntry entry,
+                             std::optional<int64_t> earliest_to_keep);
   // Both fail with kTableNotExist unless the table has this ID. verify() has the errors of overview() too.
   async::Task<Status> verify(TablePath path, TableId table);
   async::Task<Status> pause(TablePath path, TableId table, Millis duration, bool hold_writes);
@@ -133,15 +125,11 @@ class Lake {
   void note_worker(const TieringWorker& worker);
   bool lacks_worker(const TieringSchedule::Table& tiering) const;
   void log_failures();
-  // lake_ddl.cc
-  async::Deadline catalog_deadline();
-  async::Task<Status> apply_ddl(LakeOperation operation, async::Deadline deadline);
-  // lake_dropped.cc. The caller has the catalog's turn.
-  async::Task<Result<model::DroppedLakes>> dropped_lakes(TablePath lake_path, model::LakeFormat format);
-  async::Task<Result<model::DroppedLakeOutcome>> apply_to_dropped(DroppedLakeOperation operation,
-                                                                  async::Deadline deadline);
-  async::Task<Result<model::DroppedLakeOutcome>> apply_to_entry(model::DroppedLakeAction action,
-                                                                TableId table, async::Deadline deadline);
+  // lake_switch.cc
+  bool awaits_lake_table(const TableState& table) const;
+  async::Task<Status> name_lake_table(TableId id);
+  async::Task<void> keep_naming();
+  Status check_can_stage(const LakeDdl& ddl) const;
   // lake_evolution.cc. Nullopt if the table has changed since `ddl` was planned.
   async::Task<Result<std::optional<LakeOperation>>> operation_for(LakeDdl ddl);
   async::Task<void> follow_schema(TablePath path);  // the caller has the catalog's turn
@@ -169,9 +157,10 @@ class Lake {
   TieringSchedule schedule_;
   LakeVerifier verifier_;
   std::optional<WorkerSupervisor> supervisor_;
-  async::Turns catalog_;           // one catalog call at a time
-  bool loaded_ = false;            // the schedule has the tables
-  bool schemas_followed_ = false;  // finish_schema_changes() has ended
+  LakeCatalog catalog_;
+  std::map<TableId, Status> namings_;  // the last attempt for each table that awaits its lake table's name
+  bool loaded_ = false;                // the schedule has the tables
+  bool schemas_followed_ = false;      // finish_schema_changes() has ended
   std::optional<Timestamp> strom_worker_seen_, flink_job_seen_;
   async::Instant strom_worker_expires_{INT64_MIN}, flink_job_expires_{INT64_MIN};
   async::Instant flink_job_logged_{INT64_MIN};

@@ -7,7 +7,6 @@
 #include "coordinator/lake/lake.h"
 #include "coordinator/lake/rules.h"
 #include "model/lake_layout.h"
-#include "model/lake_path.h"
 #include "model/lake_warnings.h"
 
 namespace strom::coordinator {
@@ -30,28 +29,6 @@ void log_connector_warnings(const LakeDdl& ddl) {
 
 }  // namespace
 
-async::Deadline Lake::catalog_deadline() {
-  return scope_.deadline_after(coordinator_.settings().options.get(option::kLakeCatalogTimeout));
-}
-
-Task<Status> Lake::apply_ddl(LakeOperation operation, async::Deadline deadline) {
-  const TablePath path = operation.ddl.path;
-  if (port_ == nullptr)
-    co_return make_error(ErrorCode::kLakeStorageNotConfigured,
-                         "this server was built without a lake catalog");
-  if (deadline.passed(loop_) || deadline.stopped()) {
-    co_return make_error(ErrorCode::kUnknownServerError,
-                         "table {}: timed out waiting for other lake catalog operations; retry", path);
-  }
-  const Status applied = co_await port_->apply(
-      std::move(operation), lake_config(coordinator_.state(), coordinator_.settings()).child_options(),
-      deadline);
-  if (!applied.ok())
-    log_warn("coordinator", "lake catalog operation failed table={} reason={}", path,
-             applied.error().message);
-  co_return applied;
-}
-
 Task<Status> Lake::submit_ddl(Event event, std::string client) {
   const auto* alter = std::get_if<AlterTable>(&event);
   const TableState* held = alter != nullptr ? coordinator_.state().find_table(alter->path) : nullptr;
@@ -63,8 +40,8 @@ Task<Status> Lake::submit_ddl(Event event, std::string client) {
     if (now != nullptr && !is_lake_table(*now)) co_return co_await registry_.hold_writes(held_id, false);
     co_return Status();
   }
-  const auto deadline = catalog_deadline();
-  const auto turn = co_await catalog_.next();
+  const auto deadline = catalog_.deadline();
+  const auto turn = co_await catalog_.turn();
   auto* create = std::get_if<CreateTable>(&event);
   std::optional<LakeDdl>& applied = create != nullptr ? create->applied : std::get<AlterTable>(event).applied;
   bool lake_follows = false;
@@ -86,12 +63,11 @@ Task<Status> Lake::submit_ddl(Event event, std::string client) {
     std::optional<LakeOperation> operation = STROM_CO_TRY(co_await operation_for(*required));
     if (!operation) continue;
     lake_follows = operation->kind == LakeOperation::Kind::kCheck;
-    const auto format = STROM_CO_TRY(model::TableOptions::parse(required->descriptor.properties)).lake_format;
-    if (operation->kind == LakeOperation::Kind::kCreate && format && format != model::LakeFormat::kLance) {
-      operation->dropped = STROM_CO_TRY(
-          co_await dropped_lakes(model::lake_path(required->path, required->descriptor.properties), *format));
+    if (create != nullptr && create->successor_of) {
+      STROM_CO_TRY(check_can_stage(*required));
+      operation->kind = LakeOperation::Kind::kCheckSwitch;
     }
-    STROM_CO_TRY(co_await apply_ddl(*std::move(operation), deadline));
+    STROM_CO_TRY(co_await catalog_.apply(*std::move(operation), deadline));
     applied = std::move(*required);
   }
   if (applied) log_connector_warnings(*applied);

@@ -36,7 +36,7 @@ LakeOperation::Table committed_table(const TableState& table) {
 }
 
 bool may_have_evolved(const TableState& table) {
-  return is_lake_table(table) && table.schema_id > model::SchemaId(1) &&
+  return is_lake_table(table) && !awaits_lake_name(table) && table.schema_id > model::SchemaId(1) &&
          model::TableOptions::parse(table.registration.properties)->lake_format != model::LakeFormat::kLance;
 }
 
@@ -74,7 +74,7 @@ Task<void> Lake::follow_schema(TablePath path) {
   auto record = co_await registry_.record(table->id());
   if (!record.ok()) co_return;
   operation.table->record = *std::move(record);
-  (void)co_await apply_ddl(std::move(operation), catalog_deadline());
+  (void)co_await catalog_.apply(std::move(operation), catalog_.deadline());
 }
 
 // The previous coordinator may have stopped between a schema's commit and the lake table's change.
@@ -85,7 +85,7 @@ Task<void> Lake::finish_schema_changes() {
   }
   for (TablePath& path : paths) {
     if (scope_.stopping()) break;
-    const auto turn = co_await catalog_.next();
+    const auto turn = co_await catalog_.turn();
     co_await follow_schema(std::move(path));
   }
   schemas_followed_ = true;

@@ -20,10 +20,11 @@ namespace strom::coordinator {
 // One call of the lake catalog.
 struct LakeOperation {
   enum class Kind : uint8_t {
-    kCreate,  // or resume with an existing lake table
-    kAlter,   // apply changed properties and added columns
-    kCheck,   // fail unless the lake table could take the new columns
-    kEvolve,  // bring the lake table's columns to those of `ddl.descriptor`, which is committed
+    kCreate,       // or resume with an existing lake table
+    kAlter,        // apply changed properties and added columns
+    kCheck,        // fail unless the lake table could take the new columns
+    kEvolve,       // bring the lake table's columns to those of `ddl.descriptor`, which is committed
+    kCheckSwitch,  // fail unless a new lake table could replace those of `dropped`
   };
   // The table as the metadata store has it: with the schema of `ddl.previous`, else of `ddl.descriptor`.
   struct Table {
@@ -37,7 +38,7 @@ struct LakeOperation {
   Kind kind = Kind::kCreate;
   LakeDdl ddl;
   std::optional<Table> table = std::nullopt;                  // absent during CREATE TABLE
-  std::optional<model::DroppedLakes> dropped = std::nullopt;  // kCreate: these give up the name
+  std::optional<model::DroppedLakes> dropped = std::nullopt;  // These give up the name.
 };
 
 // One call of the lake catalog for a dropped table.

@@ -363,6 +363,7 @@ Task<Status> LakeRegistry::commit(TableId table, model::LakeSnapshotEntry entry,
   const model::PreparedOffsets* prepared = before.find_prepared(model::offsets_file_name(entry.tiered_file));
   STROM_CHECK(after.latest() != nullptr, "a commit leaves table {} without a lake snapshot", table);
   after.is_foreign = false;
+  if (before.is_unpublished()) after.awaits_name = false;
   if (prepared != nullptr && prepared->is_repair) {
     after.holds_writes = false;
     after.harmless_losses = prepared->losses;
@@ -401,6 +402,14 @@ Task<Status> LakeRegistry::mark_foreign(TableId table, bool is_foreign) {
   if (before.is_foreign == is_foreign) co_return Status();
   model::LakeTableNode after = before;
   after.is_foreign = is_foreign;
+  co_return co_await coordinator_.submit(CommitLakeSnapshot{table, before, std::move(after)});
+}
+
+Task<Status> LakeRegistry::mark_named(TableId table) {
+  const auto turn = co_await changing_.next();
+  const model::LakeTableNode before = STROM_CO_TRY(find(table))->lake.value_or(model::LakeTableNode());
+  model::LakeTableNode after = before;
+  after.awaits_name = false;
   co_return co_await coordinator_.submit(CommitLakeSnapshot{table, before, std::move(after)});
 }
 

@@ -52,6 +52,8 @@ class LakeRegistry {
   async::Task<Status> hold_writes(TableId table, bool hold);
   // Sets LakeTableNode::is_foreign, which the next commit clears.
   async::Task<Status> mark_foreign(TableId table, bool is_foreign);
+  // Clears LakeTableNode::awaits_name.
+  async::Task<Status> mark_named(TableId table);
   // Clears LakeTableNode::is_shared.
   async::Task<Status> take_over(TableId table);
   // Frees the cache of dropped tables.

@@ -74,8 +74,14 @@ bool is_lake_enabled(const Properties& properties) {
   return value != nullptr && model::equal_ignoring_case(*value, "true");
 }
 
+std::optional<LakeFormat> movable_format(const Properties& properties) {
+  const auto options = TableOptions::parse(properties);
+  const auto format = options.ok() ? options->lake_format : std::nullopt;
+  return format == LakeFormat::kPaimon || format == LakeFormat::kIceberg ? format : std::nullopt;
+}
+
 bool owns_lake(const Properties& properties, const std::optional<model::LakeTableNode>& node) {
-  if (node && node->is_foreign) return false;
+  if (node && (node->is_foreign || node->awaits_name)) return false;
   return is_lake_enabled(properties) || (node && node->latest() != nullptr);
 }
 

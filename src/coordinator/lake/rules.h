@@ -10,7 +10,13 @@ namespace strom::coordinator {
 // With the dynamic configuration applied.
 LakeConfig lake_config(const State& state, const Settings& settings);
 bool is_lake_enabled(const model::Properties& properties);
-inline bool is_lake_table(const TableState& table) { return is_lake_enabled(table.registration.properties); }
+// A successor becomes one only with its name.
+inline bool is_lake_table(const TableState& table) {
+  return is_lake_enabled(table.registration.properties) && !model::successor_number(table.path.table);
+}
+inline bool awaits_lake_name(const TableState& table) { return table.lake && table.lake->awaits_name; }
+// Returns nothing unless Strom can move the lake table of a table with these properties.
+std::optional<model::LakeFormat> movable_format(const model::Properties& properties);
 // Returns whether the lake table of a table's name is that table's. The catalog checks this when the lake is
 // enabled, and a registered snapshot reserves the name while it is disabled.
 bool owns_lake(const model::Properties& properties, const std::optional<model::LakeTableNode>& node);

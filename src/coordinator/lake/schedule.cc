@@ -65,7 +65,7 @@ std::optional<TieringRound> TieringSchedule::assign(const TieringWorker& worker,
   auto next = tables_.end();
   for (auto entry = tables_.begin(); entry != tables_.end(); ++entry) {
     if (entry->second.state != TieringState::kPending || !may_get(worker, entry->second)) continue;
-    if (entry->second.paused_until > now.instant) continue;
+    if (entry->second.paused_until > now.instant || entry->second.spec.awaits_lake_table) continue;
     if (next == tables_.end() || waiting_since(entry->second) < waiting_since(next->second)) next = entry;
   }
   if (next == tables_.end()) return std::nullopt;

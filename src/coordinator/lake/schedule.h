@@ -47,6 +47,7 @@ class TieringSchedule {
     bool flink_only = false;  // Lance
     bool strom_only = false;  // The Flink job would write invalid files.
     async::Duration age{};    // of a table that is added: the time since its last commit, or its creation
+    bool awaits_lake_table = false;  // No worker gets it.
   };
   struct Table {
     Spec spec;

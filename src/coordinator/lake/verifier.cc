@@ -77,6 +77,10 @@ Task<Status> LakeVerifier::verify(TableId table, Depth depth) {
   const auto turn = co_await lanes_[static_cast<size_t>(table.value) % kVerifierLanes].next();
   if (scope_.stopping())
     co_return make_error(ErrorCode::kNotCoordinatorLeader, "the coordinator is shutting down; retry");
+  if (const TableState* found = coordinator_.state().find_table(table);
+      found != nullptr && awaits_lake_name(*found))
+    co_return make_error(ErrorCode::kRequestTimeOut, "the lake table of {} is being switched; retry",
+                         found->path);
   const Check previous = checks_[table];
   if (previous.began >= request && previous.depth >= depth) co_return previous.outcome;
   // A doubt is dispelled only by a look as deep as the one that raised it.

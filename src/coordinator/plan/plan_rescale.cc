@@ -19,8 +19,7 @@ constexpr std::string_view kIcebergBucketCount =
 std::string mirror_advice(const model::TableInfo& table, int32_t count) {
   if (!table.schema.auto_increment_columns().empty()) return "Copy the rows into a new table";
   return fmt::format(
-      "Mirror it into a new table while it is written, with `strom ingest create NAME --mode mirror --tables "
-      "{} --buckets {}`; see docs/guides/add-buckets.md",
+      "`strom table rebuild {} --buckets {}` copies it while it is written; see docs/guides/add-buckets.md",
       table.path, count);
 }
 

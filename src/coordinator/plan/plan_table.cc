@@ -8,10 +8,13 @@
 #include "coordinator/leader_rack.h"
 #include "coordinator/plan.h"
 #include "coordinator/plan/table_defaults.h"
+#include "coordinator/replace/plan.h"
+#include "coordinator/replace/refill.h"
 #include "coordinator/topic_names.h"
 #include "coordinator/validation.h"
 #include "coordinator/views.h"
 #include "model/node_paths.h"
+#include "model/rebuild.h"
 #include "model/topic.h"
 
 namespace strom::coordinator {
@@ -44,7 +47,7 @@ Result<model::TableDescriptor> check_descriptor(const State& state, const Settin
     STROM_TRY(complete_new_lake_table(lake_config(state, settings), descriptor));
   STROM_TRY(validate_table(descriptor, {.max_buckets = settings.max_bucket_num}));
   // A table that exists is not checked against limits that it may predate.
-  if (state.find_table(event.path) != nullptr) return descriptor;
+  if (state.find_table(event.path) != nullptr && !event.successor_of) return descriptor;
   STROM_TRY(check_no_view(state, event.path));
   if (const TableState* table = table_behind_topic(state, descriptor.properties))
     return make_error(ErrorCode::kTableAlreadyExist, "{} already exists as a table", table->path);
@@ -52,6 +55,30 @@ Result<model::TableDescriptor> check_descriptor(const State& state, const Settin
   STROM_TRY(check_database_directory(event.path.database));
   STROM_TRY(check_table_limits(event.path, descriptor, nullptr, settings.max_partition_num));
   return descriptor;
+}
+
+// Returns the name that the table is created under.
+Result<TablePath> created_path(const State& state, const CreateTable& event) {
+  if (!event.successor_of) return event.path;
+  if (event.successor_of->value <= 0 || event.successor_of->value >= state.next_replacement_id ||
+      event.descriptor.custom_properties.contains(model::kSuccessorKeepsBucketsKey))
+    return no_replacement(event.path, *event.successor_of);
+  const model::Properties& properties = event.descriptor.properties;
+  if (properties.contains(model::kKafkaTopicKey))
+    return Error{ErrorCode::kUnsupportedVersion, "the new table is a topic"};
+  if (STROM_TRY(model::TableOptions::parse(properties)).lake_historical_partition)
+    return Error{ErrorCode::kUnsupportedVersion, "the new table has a historical partition"};
+  // A rebuild copies only a table at rest, and starts again if that changes.
+  if (const TableState* table =
+          properties.contains(model::kMirrorKey) ? state.find_table(event.path) : nullptr) {
+    if (const std::string reason = why_no_refill(*table); !reason.empty())
+      return make_error(ErrorCode::kInvalidTable, "table {} cannot be rebuilt, because {}", event.path,
+                        reason);
+    if (table->registration.refill.is_active() || awaits_lake_name(*table))
+      return make_error(ErrorCode::kRequestTimeOut, "the servers are still replacing the rows of {}; retry",
+                        event.path);
+  }
+  return model::successor_path(event.path, event.successor_of->value);
 }
 
 // Nodes and news of the buckets of a new table: assignment, leader, notices.
@@ -88,6 +115,8 @@ Plan plan_create_table(const State& state, const Settings& settings, const Creat
   };
   auto descriptor = check_descriptor(state, settings, event);
   if (!descriptor.ok()) return refuse(descriptor.error());
+  const Result<TablePath> path = created_path(state, event);
+  if (!path.ok()) return refuse(path.error());
   const Status located = check_lake_locations(settings.options, {}, *descriptor);
   if (!located.ok()) return refuse(located.error());
   const TableId id(state.next_table_id);
@@ -97,21 +126,21 @@ Plan plan_create_table(const State& state, const Settings& settings, const Creat
   auto registration = model::TableRegistration::make(id, *descriptor, remote_dir, input.now);
   if (!registration.ok()) return refuse(registration.error());
   registration->enforces_ttl = event.enforces_ttl;
+  registration->custom_properties.erase(model::kRebuiltFromKey);  // A copy of a table's options may have it.
   auto assignment = assign_new_table(state, settings, *registration, event.assignment, input.random);
   if (!assignment.ok()) return refuse(assignment.error());
-  if (event.ignore_if_exists && state.find_table(event.path) != nullptr) return {};
+  if (event.ignore_if_exists && state.find_table(*path) != nullptr) return {};
   if (!state.databases.contains(event.path.database)) {
     return refuse(
         make_error(ErrorCode::kDatabaseNotExist, "database {} does not exist", event.path.database));
   }
-  if (state.find_table(event.path) != nullptr) {
+  if (state.find_table(*path) != nullptr) {
     return refuse(make_error(ErrorCode::kTableAlreadyExist, "table {} already exists", event.path));
   }
   auto ddl = required_lake_ddl(event.path, nullptr, *descriptor).value();
   if (ddl && ddl != event.applied) return {.answer = *std::move(ddl)};
 
-  publish_new_table(state,
-                    {event.path, std::move(*registration), model::SchemaId(1), descriptor->schema, {}, {}},
+  publish_new_table(state, {*path, std::move(*registration), model::SchemaId(1), descriptor->schema, {}, {}},
                     *std::move(assignment), plan);
   return plan;
 }
@@ -185,7 +214,7 @@ Plan plan_drop_table(const State& state, const Settings& settings, const DropTab
       target != nullptr && target->registration.refill.copies_from(event.id))
     return plan;
   if (table != nullptr && event.keep) {
-    keep_table(state, *table, *event.keep, now, plan);
+    plan.reply = keep_table(state, *table, *event.keep, now, plan);
   } else if (table != nullptr) {
     plan.removes_in_steps = true;
     drop_table(state, settings, *table, plan);

@@ -30,13 +30,7 @@ Result<const TableState*> refilled_table(const State& state, TableId id, model::
 // The successor's buckets are copied one to one.
 Status check_successor(const Settings& settings, const TableState& table, const TableState& successor,
                        const model::RefillScope& scope) {
-  bool has_lost = false;
-  each_bucket_in(successor, {}, [&](const TableBucket&, const BucketPlace& place) {
-    has_lost = has_lost || place.bucket->leadership.loss_epoch >= LeaderEpoch(0);
-  });
-  if (has_lost)
-    return make_error(ErrorCode::kInvalidTable, "a server may have lost some of the new rows of {}",
-                      table.path);
+  STROM_TRY(check_has_no_loss(successor));
   size_t partitions = table.partitions.size();
   for (const auto& [name, partition] : table.partitions) {
     if (!scope.partitions.entries.empty() && scope.covers(table.registration.partition_keys, name))
@@ -134,10 +128,11 @@ model::RefillScope refill_scope(const TableState& table, model::PartitionSpec pa
 
 Result<Plan> plan_begin_refill(const State& state, const Settings& settings, const BeginRefill& event,
                                const Input& input) {
-  const TableState& table = *STROM_TRY(refilled_table(state, event.table, event.schema));
-  if (table.registration.refill.step == Refill::Step::kLost) return model::lost_refill_error(table.path);
   Plan plan{.in_parts = true};
   reserve_replacement_id(state, event.id, plan);
+  if (event.is_switch) return plan;
+  const TableState& table = *STROM_TRY(refilled_table(state, event.table, event.schema));
+  if (table.registration.refill.step == Refill::Step::kLost) return model::lost_refill_error(table.path);
   if (!event.with_rows) return plan;
   TableState successor{model::successor_path(table.path, event.id.value),
                        table.registration,
@@ -149,7 +144,8 @@ Result<Plan> plan_begin_refill(const State& state, const Settings& settings, con
   own.table_id = TableId(state.next_table_id);
   own.properties = model::successor_properties(std::move(own.properties));
   own.custom_properties = {};
-  if (!event.scope.swaps_partitions) own.custom_properties.set(model::kSuccessorKeepsBucketsKey, "true");
+  own.custom_properties.set(model::kSuccessorKeepsBucketsKey,
+                            event.scope.swaps_partitions ? "false" : "true");
   own.created = own.modified = input.now;
   own.purged = model::kNoTimestamp;
   own.refill = {};
@@ -160,12 +156,25 @@ Result<Plan> plan_begin_refill(const State& state, const Settings& settings, con
   return plan;
 }
 
+bool is_refill_successor(const TableState& table) {
+  return model::successor_number(table.path.table) &&
+         table.registration.custom_properties.contains(model::kSuccessorKeepsBucketsKey);
+}
+
+Status check_has_no_loss(const TableState& successor) {
+  bool has_lost = false;
+  each_bucket_in(successor, {}, [&](const TableBucket&, const BucketPlace& place) {
+    has_lost = has_lost || place.bucket->leadership.loss_epoch >= LeaderEpoch(0);
+  });
+  if (!has_lost) return {};
+  return make_error(ErrorCode::kInvalidTable, "a server may have lost some of the new rows of {}",
+                    model::public_path(successor.path));
+}
+
 int32_t new_partition_buckets(const State& state, const TableState& table, const std::string& name) {
-  const TableState* target =
-      model::successor_number(table.path.table) &&
-              table.registration.custom_properties.contains(model::kSuccessorKeepsBucketsKey)
-          ? state.find_table(model::public_path(table.path))
-          : nullptr;
+  const bool keeps_buckets = is_refill_successor(table) && *table.registration.custom_properties.find(
+                                                               model::kSuccessorKeepsBucketsKey) == "true";
+  const TableState* target = keeps_buckets ? state.find_table(model::public_path(table.path)) : nullptr;
   if (target == nullptr || !target->partitions.contains(name)) return table.registration.bucket_count;
   return static_cast<int32_t>(target->partitions.at(name).buckets.size());
 }
@@ -176,6 +185,13 @@ Status check_refill_turn(const TableState& table, std::optional<ReplacementId> u
   if (!refill.is_active() || (refill.id == undone && refill.step != Refill::Step::kDecided)) return {};
   return make_error(ErrorCode::kRequestTimeOut,
                     "the servers are still carrying out replacement {} of table {}", refill.id, table.path);
+}
+
+Status check_lake_turn(const TableState& table, const model::RefillScope& scope) {
+  if (!is_lake_table(table) || !awaits_lake_name(table) ||
+      (table.lake->is_unpublished() && scope.partitions.entries.empty()))
+    return {};
+  return make_error(ErrorCode::kRequestTimeOut, "the lake table of {} is being switched", table.path);
 }
 
 bool can_cancel(const State& state, const TableState& table) {
@@ -223,11 +239,12 @@ Result<Plan> plan_decide_refill(const State& state, const Settings& settings, co
   if (state.replacements.contains(event.keep.id)) return Plan();
   const TableState& table = *STROM_TRY(refilled_table(state, event.table, event.schema));
   if (event.undoes) return plan_refill_undo(state, table, event, now);
+  STROM_TRY(check_lake_turn(table, event.scope));
   if (!event.is_forced || !can_supersede(table, event.scope))
     STROM_TRY(check_refill_turn(table, std::nullopt));
   if (event.successor) {
     const TableState* successor = state.find_table(*event.successor);
-    if (successor == nullptr)
+    if (successor == nullptr || !is_refill_successor(*successor))
       return make_error(ErrorCode::kInvalidTable, "the new rows of {} are gone", table.path);
     STROM_TRY(check_successor(settings, table, *successor, event.scope));
   }

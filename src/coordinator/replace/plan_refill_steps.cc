@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "coordinator/replace/plan.h"
+#include "coordinator/replace/rebuild.h"
 #include "coordinator/replace/refill.h"
 #include "model/node_paths.h"
 
@@ -164,7 +165,12 @@ Refill with_holds(const State& state, TableId table, Refill refill, const Plan& 
     if (const auto* erased = std::get_if<EraseReplacement>(&change)) records.erase(erased->id);
   }
   refill.held_since.reset();
-  refill.held_snapshot.reset();
+  const TableState* found = state.find_table(table);
+  const bool was_rebuilt =
+      std::exchange(refill.is_rebuilt, found != nullptr && rebuild_successor(state, found->path) != nullptr);
+  if (!was_rebuilt || !refill.is_rebuilt) refill.held_snapshot.reset();
+  if (refill.is_rebuilt && !refill.held_snapshot && found->lake && found->lake->latest() != nullptr)
+    refill.held_snapshot = found->lake->latest()->id;
   int64_t earliest = INT64_MAX;
   for (const auto& [id, replacement] : records) {
     const model::Replacement& record = replacement->record;

@@ -102,11 +102,11 @@ ReplacementState keep_displaced(const State& state, const TableState& table, con
 }  // namespace
 
 Error no_replacement(const TablePath& path, ReplacementId id) {
-  return make_error(
-      ErrorCode::kInvalidTable,
-      "table {0} has no replacement {1}; it has expired, or was undone or purged. `strom table undo "
-      "{0} --list` shows those that are kept",
-      path, id);
+  return make_error(ErrorCode::kInvalidTable,
+                    "table {0} has no replacement {1}; it has expired, was undone or purged, or preceded a "
+                    "CREATE OR REPLACE or rebuild, which must be undone first. `strom table undo {0} --list` "
+                    "shows those that are kept",
+                    path, id);
 }
 
 std::string why_no_undo(const State& state, const ReplacementState& replacement, Timestamp now) {

@@ -20,6 +20,8 @@ Result<Plan> plan_decide_refill(const State& state, const Settings& settings, co
                                 Timestamp now);
 // Fails while the table's refill is unfinished, unless the next one can cancel it by undoing `undone`.
 Status check_refill_turn(const TableState& table, std::optional<ReplacementId> undone);
+// Fails while the lake table is being switched, unless the refill's commit would have all rows of a new one.
+Status check_lake_turn(const TableState& table, const model::RefillScope& scope);
 // Returns whether the table's refill has changed no row yet.
 bool can_cancel(const State& state, const TableState& table);
 // Returns whether only the lake commit of the table's refill is left, and that of one with this scope can
@@ -28,6 +30,9 @@ bool can_supersede(const TableState& table, const model::RefillScope& scope);
 // Returns the table's refill after a decision, and completes the decision's record. `undone` may be null.
 model::Refill next_refill(const State& state, const TableState& table, const model::RefillScope& scope,
                           const model::Replacement* undone, model::Replacement& record);
+bool is_refill_successor(const TableState& table);
+// Fails if a bucket of the successor has accepted a loss.
+Status check_has_no_loss(const TableState& successor);
 // Returns the bucket count of a partition that the table is about to get.
 int32_t new_partition_buckets(const State& state, const TableState& table, const std::string& name);
 
@@ -36,7 +41,7 @@ Result<Plan> plan_advance_refill(const State& state, const AdvanceRefill& event,
 // Adds to `plan` that the table has this registration. It follows the plan's changes of records, from which
 // it derives what retention must hold back.
 void store_refill(const State& state, const TableState& table, model::TableRegistration next, Plan& plan);
-// Returns `refill` with the holds that the table's records need after `plan`.
+// Returns `refill` with the holds that the table's records and its rebuild need after `plan`.
 model::Refill with_holds(const State& state, TableId table, model::Refill refill, const Plan& plan = {});
 // Returns the registration with another step.
 model::TableRegistration at_step(const TableState& table, model::Refill refill, model::Refill::Step step,
@@ -50,7 +55,8 @@ void each_bucket_in(const TableState& table, const model::RefillScope& scope,
                     const std::function<void(const TableBucket&, const BucketPlace&)>& visit);
 
 // --- refill_guard.cc
-// Returns whether the event would change a table whose buckets are being refilled.
+// Returns whether the event would change a table whose buckets are being refilled, or whose lake table is
+// being switched.
 bool awaits_refill(const State& state, const Event& event);
 // Refuses such an event, and every change of a successor but a new partition.
 Status check_refill_guard(const State& state, const Event& event);

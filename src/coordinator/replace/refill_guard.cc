@@ -1,4 +1,6 @@
 // What other events may do to a table during its refill, and to a successor.
+#include "base/contains.h"
+#include "coordinator/lake/rules.h"
 #include "coordinator/replace/refill.h"
 
 namespace strom::coordinator {
@@ -38,13 +40,30 @@ const TableState* busy_table(const State& state, const Event& event) {
   return partition.ok() && refill.scope.covers(keys, partition->name()) ? table : nullptr;
 }
 
+// An ALTER would reach the lake table of another table. One that disables the lake needs no catalog.
+bool awaits_lake_switch(const State& state, const Event& event) {
+  const auto* alter = std::get_if<AlterTable>(&event);
+  const TableState* table = alter != nullptr && !alter->purges ? state.find_table(alter->path) : nullptr;
+  return table != nullptr && is_lake_table(*table) && awaits_lake_name(*table) &&
+         !alter->set.contains(model::kLakeEnabledKey) &&
+         !contains(alter->reset, std::string(model::kLakeEnabledKey));
+}
+
 }  // namespace
 
-bool awaits_refill(const State& state, const Event& event) { return busy_table(state, event) != nullptr; }
+bool awaits_refill(const State& state, const Event& event) {
+  return busy_table(state, event) != nullptr || awaits_lake_switch(state, event);
+}
 
 Status check_refill_guard(const State& state, const Event& event) {
   if (const TablePath* path = changed_path(event); path != nullptr && model::successor_number(path->table))
     return model::validate_table_name(path->table);
+  if (awaits_lake_switch(state, event)) {
+    return make_error(
+        ErrorCode::kInvalidTable,
+        "the lake table of {0} is being switched; retry when `strom lake sync {0}` has succeeded",
+        *changed_path(event));
+  }
   const TableState* table = busy_table(state, event);
   if (table == nullptr) return {};
   return make_error(ErrorCode::kInvalidTable,

@@ -45,14 +45,17 @@ Json missing_undo_permissions(const ApiCall& call, const model::TableInfo& table
   std::vector<auth::Operation> needed{kRead};
   if (replacement.kind == to_string(Kind::kAlter)) {
     needed.push_back(kAlter);
+  } else if (replacement.is_switch()) {
+    needed.insert(needed.end(), {kDrop, kCreate});
   } else if (!empties_log || replacement.kind == to_string(Kind::kOverwrite)) {
     needed.push_back(kWrite);
   }
   if (empties_log) needed.push_back(kDrop);
   Json missing = Json::array();
   for (const auth::Operation operation : needed) {
-    if (!call.allows(operation, auth::Resource::table(table.path)))
-      missing.push_back(auth::name_of(operation));
+    const auth::Resource resource = operation == kCreate ? auth::Resource::database(table.path.database)
+                                                         : auth::Resource::table(table.path);
+    if (!call.allows(operation, resource)) missing.push_back(auth::name_of(operation));
   }
   return missing;
 }

@@ -92,6 +92,12 @@ void Feed::take_outcome(const Status& outcome, int64_t sync) {
     return;
   }
   std::string message = outcome.error().message;
+  if (table_.is_rebuild && (code == ErrorCode::kTableNotExist || code == ErrorCode::kPartitionNotExists) &&
+      table_.state.broken.empty() && failure_.empty()) {
+    failure_ = std::move(message);  // The next session starts again.
+    failing_since_ = table_.now();
+    return;
+  }
   if (code == client::kSourceTargetLost || code == ErrorCode::kPartitionNotExists)
     message = table_.needs_resync(message).message;
   // Stale metadata can cause a single refusal. A fenced writer only waits for the news of its promotion.
@@ -116,6 +122,7 @@ Task<Status> Feed::run_session() {
   // The time for which the source was unreachable does not confirm that its log is shorter.
   const std::optional<async::Instant> shorter_since = std::exchange(shorter_since_, std::nullopt);
   if (!STROM_CO_TRY(co_await open())) co_return Status();
+  if (table_.is_rebuild) STROM_CO_TRY(co_await lake_.run());
   STROM_CO_TRY(co_await survey());
   shorter_since_ = shorter_since;
   STROM_CO_TRY(co_await verify_history());
@@ -169,7 +176,7 @@ Task<Status> Feed::step() {
   }
   STROM_CO_TRY(co_await acknowledge());
   bool verified = !table_.has_pending_partitions() && !table_.needs_copy();
-  bool at_goal = is_consistent();
+  bool at_goal = table_.is_consistent(released_);
   for (const auto& [name, partition] : session.partitions) {
     for (const Bucket& bucket : partition.buckets) {
       verified = verified && bucket.cursor.verified();
@@ -241,10 +248,11 @@ Task<Result<bool>> Feed::open() {
       STROM_CO_TRY(co_await topic_mirror::find_mirror_target(worker_, table_.target_path));
   const bool owned = target && model::mirror_of(target->properties) == topic_mirror::own_mark(worker_);
   const bool selected = selects_table(worker_.pipeline(), {table_.path.database, table_.path.table});
+  if (!target) table_.forget_successor();
   if (selected && !table_.state.broken.empty() && !must_resync())
     co_return table_.needs_resync(table_.state.broken);
   std::optional<model::TableInfo> source;
-  if (selected) source = STROM_CO_TRY(co_await source_.find(table_.path));
+  if (selected) source = STROM_CO_TRY(co_await table_.find_source());
   gone_ = selected && !source;
   if (!source) {
     abandoned_ = !owned && !(target && target->table_id.value == table_.state.target_id);
@@ -263,6 +271,7 @@ Task<Result<bool>> Feed::open() {
       target = STROM_CO_TRY(co_await target_.create(*source));
     table_.state.target_id = target->table_id.value;
   }
+  STROM_CO_TRY(co_await table_.check_rebuild_plan(*source));
   STROM_CO_TRY(target_.check_source(*source));
   STROM_CO_TRY(target_.check_target(target));
   const TargetSite site = STROM_CO_TRY(co_await target_site(source_, *source));

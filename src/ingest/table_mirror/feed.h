@@ -6,6 +6,7 @@
 #pragma once
 
 #include "ingest/table_mirror/deleted_rows.h"
+#include "ingest/table_mirror/lake_start.h"
 #include "ingest/table_mirror/row_copy.h"
 #include "ingest/table_mirror/target_table.h"
 
@@ -47,7 +48,6 @@ class Feed final : public Target {
   async::Task<Result<bool>> admit(Partition& partition);
   async::Task<Status> watch();
 
-  bool is_consistent() const;
   void report_ends(Millis asked);
 
   FeedContext& context_;
@@ -56,6 +56,7 @@ class Feed final : public Target {
   FeedState table_;
   RowCopy rows_{table_};
   TargetTable target_{table_};
+  LakeStart lake_{table_};
 
   std::string failure_;  // of the last session, until one makes progress
   async::Instant failing_since_{};

@@ -14,19 +14,9 @@ constexpr std::chrono::seconds kUnreportedFailure{1};
 
 }  // namespace
 
-bool Feed::is_consistent() const {
-  const auto is_behind = [](const BucketState& bucket) {
-    return bucket.needs_copy || bucket.next < bucket.consistent;
-  };
-  return table_.state.listed && std::ranges::none_of(table_.state.partitions, [&](const auto& partition) {
-           return !std::ranges::binary_search(released_, partition.first) &&
-                  std::ranges::any_of(partition.second.buckets, is_behind);
-         });
-}
-
 void Feed::report_ends(Millis asked) {
-  topic_mirror::SourceEnds ends{.asked = asked,
-                                .copying = !is_consistent() || table_.has_pending_partitions()};
+  topic_mirror::SourceEnds ends{
+      .asked = asked, .copying = !table_.is_consistent(released_) || table_.has_pending_partitions()};
   for (const auto& [name, partition] : table_.session->partitions) {
     for (size_t i = 0; i < partition.buckets.size(); ++i) {
       const Bucket& bucket = partition.buckets[i];
@@ -50,6 +40,7 @@ TargetStatus Feed::status() const {
       .source = table_.name, .table = table_.state.target, .state = State::kStreaming};
   report.copied_rows =
       table_.state.copied_rows + (table_.session && table_.session->copy ? table_.session->copy->count : 0);
+  if (table_.state.lake.step == LakeProgress::Step::kCopying) report.copied_rows += lake_.pending_rows();
   report.changes = rows_.changes();
   report.source_gone = gone_;
   model::MirrorProgress progress{.gaps = table_.state.gaps, .released_partitions = released_};
@@ -58,12 +49,12 @@ TargetStatus Feed::status() const {
   if (refusals_ > 1) {
     report.state = State::kStopped;
     report.error = failure_;
-  } else if (!table_.gate.promoted() && !gone_ && !is_consistent()) {
+  } else if (!table_.gate.promoted() && !gone_ && !table_.is_consistent(released_)) {
     const bool replays = table_.session && table_.session->router && source_.can_scan() &&
                          table_.state.listed && !table_.needs_copy();
-    report.state = table_.state.partitions.empty() ? State::kWaiting
-                   : replays                       ? State::kCatchingUp
-                                                   : State::kCopying;
+    report.state = table_.state.partitions.empty() && report.copied_rows == 0 ? State::kWaiting
+                   : replays                                                  ? State::kCatchingUp
+                                                                              : State::kCopying;
     report.estimated_rows = std::max(table_.state.estimated_rows, report.copied_rows);
   }
   if (!table_.gate.promoted() && !gone_) {

@@ -70,7 +70,8 @@ Task<Status> Feed::survey() {
     partition.buckets.resize(found.offsets.size());
     partition.source = std::move(found);
   }
-  if (began >= session.next_deletion_count) STROM_CO_TRY(co_await count_deleted_rows(*target));
+  if (began >= session.next_deletion_count && !table_.is_rebuild)
+    STROM_CO_TRY(co_await count_deleted_rows(*target));
   session.surveyed = began;
   STROM_CO_TRY(co_await acknowledge());
   if (!table_.gate.wants_settling()) report_ends(asked);
@@ -261,6 +262,9 @@ Task<Result<bool>> Feed::admit(Partition& partition) {
     BucketState& bucket = state.buckets[i];
     bucket.needs_copy = source.has_primary_key() && end.value > 0 && !replays;
     bucket.next = bucket.needs_copy ? end.value : start.value;
+    const auto tiered =
+        table_.state.lake.offsets.find(model::shard_name(static_cast<int32_t>(i), partition.source.name()));
+    if (tiered != table_.state.lake.offsets.end()) bucket.next = tiered->second;
     if (!table_.state.listed || bucket.needs_copy) bucket.consistent = end.value;
     if (table_.state.listed && !source.has_primary_key()) bucket.next = 0;  // What has expired is a gap.
   }

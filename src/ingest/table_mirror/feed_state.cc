@@ -4,6 +4,8 @@
 #include "ingest/target.h"
 #include "ingest/topic_mirror/targets.h"
 #include "model/mirror_guard.h"
+#include "model/rebuild.h"
+#include "model/store_settings.h"
 
 namespace strom::ingest::table_mirror {
 
@@ -15,10 +17,46 @@ FeedState::FeedState(FeedContext& shared, const std::string& source)
       name(source),
       path(model::TablePath::parse(source).value()),
       state(shared.checkpoints.states().at(source)),
-      target_path(model::TablePath::parse(state.target).value()),
+      target_path(worker.pipeline().target_path(state.target)),
+      is_rebuild(model::rebuild_of(worker.pipeline()).has_value()),
       gate(topic_mirror::make_gate(worker, state.target)) {}
 
+bool FeedState::is_consistent(const std::vector<std::string>& released) const {
+  const auto is_behind = [](const BucketState& bucket) {
+    return bucket.needs_copy || bucket.next < bucket.consistent;
+  };
+  return state.listed && std::ranges::none_of(state.partitions, [&](const auto& partition) {
+           return !std::ranges::binary_search(released, partition.first) &&
+                  std::ranges::any_of(partition.second.buckets, is_behind);
+         });
+}
+
+Task<Result<std::optional<model::TableInfo>>> FeedState::find_source() {
+  std::optional<model::TableInfo> source = STROM_CO_TRY(co_await context.source.find(path));
+  if (source && is_rebuild && model::rebuild_pipeline_name(source->table_id) != worker.pipeline().name)
+    source.reset();
+  co_return source;
+}
+
+void FeedState::forget_successor() {
+  if (is_rebuild && state.source_id >= 0) state = {.target = state.target};
+}
+
+Task<Status> FeedState::check_rebuild_plan(const model::TableInfo& source) {
+  if (!is_rebuild || (source.schema_id.value == state.source_schema &&
+                      model::setting_or(source.properties, model::kStartOffsetsKey) == state.truncations))
+    co_return Status();
+  co_return co_await restart_rebuild("the table has changed");
+}
+
+Task<Status> FeedState::restart_rebuild(std::string cause) {
+  STROM_CO_TRY(
+      co_await topic_mirror::drop_mirror_target(worker, target_path, model::TableId(state.target_id)));
+  co_return Error{ErrorCode::kNetwork, std::move(cause)};
+}
+
 Error FeedState::needs_resync(std::string_view cause) const {
+  if (is_rebuild) return Error{ErrorCode::kInvalidTable, std::string(cause)};
   return make_error(ErrorCode::kInvalidTable,
                     "{}. To copy the table again, run {}; to keep the target as it is, run `strom ingest "
                     "promote {} {} --force`",

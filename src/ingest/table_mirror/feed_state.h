@@ -77,8 +77,18 @@ struct FeedState {
   Error needs_resync(std::string_view cause) const;
   // Stops the table until a resync.
   Error broken(std::string_view cause);
+  // Returns nothing if the source is gone. A rebuild follows only the table with which it began.
+  async::Task<Result<std::optional<model::TableInfo>>> find_source();
+  // Starts a rebuild again whose successor the coordinator has dropped, because the table has changed.
+  void forget_successor();
+  // Restarts a rebuild whose table has changed between the plan and the creation of its successor.
+  async::Task<Status> check_rebuild_plan(const model::TableInfo& source);
+  // Drops the successor of a rebuild, and returns the error that ends the session. The next one starts again.
+  async::Task<Status> restart_rebuild(std::string cause);
   async::Task<Status> store();
   bool needs_copy() const;
+  // `released` has the sorted names of the partitions that do not count.
+  bool is_consistent(const std::vector<std::string>& released) const;
 
   // The calls below require a session.
   async::Task<Status> checkpoint();
@@ -95,6 +105,7 @@ struct FeedState {
   const model::TablePath path;
   TableState state;  // It may be ahead of what the target has fsynced.
   const model::TablePath target_path;
+  const bool is_rebuild;
   topic_mirror::PromotionGate gate;
   std::optional<Session> session;
 };

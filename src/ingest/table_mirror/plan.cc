@@ -5,11 +5,13 @@
 #include "client/dropped_tables.h"
 #include "client/kv_snapshots.h"
 #include "client/lake.h"
+#include "client/lake_record.h"
 #include "client/log_scanner.h"
 #include "client/remote_storage.h"
 #include "ingest/table_mirror/bucket_copy.h"
 #include "ingest/topic_mirror/targets.h"
 #include "model/lake_path.h"
+#include "model/rebuild.h"
 
 namespace strom::ingest::table_mirror {
 
@@ -62,6 +64,8 @@ class SourceTablePlanner {
     const model::Pipeline& pipeline = source_.worker().pipeline();
     const TargetSite site = STROM_CO_TRY(co_await target_site(source_, table_));
     check_table(taken);
+    const bool is_rebuild = model::rebuild_of(pipeline).has_value();
+    replaces = replaces || is_rebuild;
     if (!replaces) STROM_CO_TRY(co_await check_name(site));
     if (refused()) co_return std::move(plan_);
     auto options = target_options(table_, pipeline, site);
@@ -73,8 +77,8 @@ class SourceTablePlanner {
     for (model::MirrorFinding& finding : options->findings) plan_.add(std::move(finding));
     partitions_ = STROM_CO_TRY(co_await source_.partitions(table_));
     STROM_CO_TRY(co_await describe());
-    STROM_CO_TRY(co_await check_history());
-    STROM_CO_TRY(co_await check_removed_rows());
+    STROM_CO_TRY(co_await (is_rebuild ? check_rebuilt_history() : check_history()));
+    if (!is_rebuild) STROM_CO_TRY(co_await check_removed_rows());
     STROM_CO_TRY(co_await check_reading());
     if (!replaces && plan_.target.action == model::mirror_action::kCreate) {
       const Status own = co_await check_own_lake(source_, table_, plan_.descriptor);
@@ -186,8 +190,26 @@ class SourceTablePlanner {
                .message = "its lake may have rows that its servers lack, and a mirror does not copy those",
                .remedy = accepted
                              ? ""
-                             : "Accept that with --without-history, or leave the table out with --exclude.",
+                             : "Accept that with --without-history, or leave the table out with --exclude. "
+                               "Within a cluster, `strom table rebuild` copies them for a log table.",
                .blocks = !accepted});
+    co_return Status();
+  }
+
+  // A log's rebuild starts from its lake. The rows of a KV store have no place for those that only a lake
+  // has.
+  Task<Status> check_rebuilt_history() {
+    client::LakeClient lake(source_.connection());
+    if (!table_.options.lake_enabled && table_.options.lake_format &&
+        STROM_CO_TRY(co_await lake.readable_record(table_, source_.deadline())).node.latest() != nullptr) {
+      plan_.add(blocking_finding("lake_history",
+                                 "its lake is disabled, and may have rows that its servers lack",
+                                 fmt::format("Set {}=true first.", model::kLakeEnabledKey)));
+    } else if (table_.has_primary_key() && STROM_CO_TRY(co_await has_rows_only_in_lake())) {
+      plan_.add(blocking_finding("lake_history",
+                                 "it has a primary key, and its lake may have rows that its servers lack",
+                                 "Stop its writers, and copy it with CREATE OR REPLACE TABLE."));
+    }
     co_return Status();
   }
 

@@ -56,6 +56,14 @@ json::Sorted table_to_json(const TableState& table) {
     value["gaps"].push_back(json::Sorted::array({gap.shard, gap.from, gap.to}));
   if (table.deleted.rows > 0)
     value["deleted"] = json::Sorted::array({table.deleted.rows, table.deleted.time.value});
+  if (const LakeProgress& lake = table.lake; lake.step != LakeProgress::Step::kNone) {
+    value["lake"] = {{"done", lake.step == LakeProgress::Step::kDone},
+                     {"snapshot", lake.snapshot},
+                     {"rows", lake.rows},
+                     {"part", lake.part},
+                     {"position", lake.position},
+                     {"offsets", lake.offsets}};
+  }
   json::Sorted& partitions = value["partitions"];
   for (const auto& [name, partition] : table.partitions) partitions[name] = partition_to_json(partition);
   return value;
@@ -80,6 +88,15 @@ TableState table_from_json(const json::Sorted& value) {
   if (value.contains("deleted")) {
     const auto [rows, time] = value.at("deleted").get<std::array<int64_t, 2>>();
     table.deleted = {rows, model::Timestamp(time)};
+  }
+  if (value.contains("lake")) {
+    const json::Sorted& lake = value.at("lake");
+    table.lake.step = lake.at("done").get<bool>() ? LakeProgress::Step::kDone : LakeProgress::Step::kCopying;
+    lake.at("snapshot").get_to(table.lake.snapshot);
+    lake.at("rows").get_to(table.lake.rows);
+    lake.at("part").get_to(table.lake.part);
+    lake.at("position").get_to(table.lake.position);
+    lake.at("offsets").get_to(table.lake.offsets);
   }
   for (const json::Sorted& gap : value.at("gaps"))
     table.gaps.push_back({gap.at(0).get<std::string>(), gap.at(1).get<int64_t>(), gap.at(2).get<int64_t>()});

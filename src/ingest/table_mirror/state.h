@@ -36,6 +36,18 @@ struct PartitionState {
   friend bool operator==(const PartitionState&, const PartitionState&) = default;
 };
 
+// How far a rebuild has copied its table's lake snapshot.
+struct LakeProgress {
+  enum class Step : uint8_t { kNone, kCopying, kDone };
+  Step step = Step::kNone;
+  int64_t snapshot = 0;
+  int64_t rows = 0;                             // an estimate
+  size_t part = 0;                              // The target has fsynced the parts before this one,
+  int64_t position = 0;                         // which have this many rows.
+  std::map<std::string, int64_t> offsets = {};  // of the snapshot, by model::shard_name()
+  friend bool operator==(const LakeProgress&, const LakeProgress&) = default;
+};
+
 struct TableState {
   std::string target;  // DATABASE.TABLE
   int64_t resync = 0;  // the revision of the last resync that has begun
@@ -56,6 +68,7 @@ struct TableState {
   std::string broken = {};  // why only a resync helps
   std::vector<model::ShardRange> gaps = {};
   std::map<std::string, PartitionState> partitions = {};  // by name; "" for a table without partitions
+  LakeProgress lake = {};
   friend bool operator==(const TableState&, const TableState&) = default;
 };
 

@@ -4,11 +4,13 @@
 #include "base/crc32c.h"
 #include "ingest/table_mirror/column_steps.h"
 #include "ingest/target_indexes.h"
+#include "model/lake_path.h"
 #include "model/logical_type.h"
 #include "model/mirror.h"
 #include "model/mirror_guard.h"
 #include "model/option_traits.h"
 #include "model/overdue_rows.h"
+#include "model/rebuild.h"
 #include "model/sequence_groups.h"
 #include "model/store_settings.h"
 
@@ -59,7 +61,7 @@ class OptionPlanner {
   bool is_set(std::string_view key) const { return pipeline_.table_properties.contains(key); }
   // One --set serves tables of all kinds.
   bool fits(std::string_view key) const {
-    if (!model::is_known_table_option(key)) return true;
+    if (!model::is_known_table_option(key) || is_rebuild_) return true;
     if (key.starts_with("table.auto-partition.")) return source_.is_partitioned();
     const bool needs_key = key.starts_with("table.kv.") || key.starts_with(model::kMergeEngineKey) ||
                            key == model::kDeleteBehaviorKey || key == model::kChangelogImageKey;
@@ -76,6 +78,9 @@ class OptionPlanner {
   }
 
   bool carries(const std::string& key, const std::string& value) {
+    if (is_rebuild_ && (key == model::kLakeFormatKey || key == model::kLakeDatabaseNameKey ||
+                        key == model::kLakeTableNameKey))
+      return true;
     if (key.starts_with(kLakeOptionPrefix) && !carries_lake_option(key, value)) return false;
     if (!model::is_known_table_option(key)) return leave_out(key, value, "this release has no such option");
     const model::OptionTraits traits = model::option_traits(key);
@@ -105,7 +110,7 @@ class OptionPlanner {
     for (const auto& [key, value] : source_.custom_properties) {
       if (model::is_sequence_group_property(key) && !model::is_recorded_sequence_group(source, key)) {
         leave_out(key, value, "it has no effect in the source, but would have one here");
-      } else if (!model::is_purge_mark_key(key)) {
+      } else if (!model::is_purge_mark_key(key) && key != model::kRebuiltFromKey) {
         table_.custom_properties.set(key, value);
       }
     }
@@ -157,6 +162,9 @@ class OptionPlanner {
     warn(is_set(model::kAutoPartitionNumRetentionKey) ? model::kAutoPartitionNumRetentionKey
                                                       : model::kAutoPartitionEnabledKey,
          drops);
+    if (is_rebuild_ && !source_.has_primary_key() && !has_lake_ && target.log_ttl > never)
+      note("ttl_restarts",
+           "its table.log.ttl counts from the copy, so the present rows expire later than they would have");
     if (target.kv_ttl && !target.kv_ttl_time_column)
       note("ttl_restarts",
            "its row TTL counts from the copy, so a copied row expires later than in the source");
@@ -166,6 +174,7 @@ class OptionPlanner {
   const model::TableInfo& source_;
   const model::Pipeline& pipeline_;
   const TargetSite& site_;
+  const bool is_rebuild_ = model::rebuild_of(pipeline_).has_value();
   model::TableOptions given_;  // by --set
   bool has_lake_ = false;
   model::TableDescriptor table_;

@@ -69,7 +69,7 @@ Task<Result<model::TableInfo>> TargetTable::create(const model::TableInfo& sourc
   table_.state.properties = property_checksums(plan.descriptor);
   table_.state.estimated_rows = plan.target.estimated_records.value_or(0);
   STROM_CO_TRY(co_await table_.store());
-  if (table_.target_path.database == table_.path.database) {
+  if (table_.target_path.database == table_.path.database && !table_.is_rebuild) {
     auto database =
         co_await client::Admin(source_.connection()).database(table_.path.database, source_.deadline());
     STROM_CO_TRY(co_await table_.admin().create_database(
@@ -89,9 +89,10 @@ Status TargetTable::check_source(const model::TableInfo& source) {
     return table_.needs_resync(
         "the source table was dropped and recreated, or --from leads to another cluster");
   }
-  if (model::setting_or(source.properties, model::kStartOffsetsKey) != table_.state.truncations)
-    return table_.broken("the source table was truncated, and the target still has its earlier rows");
-  return {};
+  if (model::setting_or(source.properties, model::kStartOffsetsKey) == table_.state.truncations) return {};
+  // The next session of a rebuild starts again.
+  if (table_.is_rebuild) return Error{ErrorCode::kNetwork, "the table was truncated"};
+  return table_.broken("the source table was truncated, and the target still has its earlier rows");
 }
 
 Status TargetTable::check_target(const std::optional<model::TableInfo>& target) const {
@@ -179,7 +180,7 @@ Task<Result<TargetOptions>> TargetTable::wanted_options(const model::TableInfo& 
   TargetSite site = table_.session->site;
   site.may_enable_lake = target.options.lake_enabled;
   TargetOptions wanted = STROM_CO_TRY(target_options(table_.session->source, worker_.pipeline(), site));
-  if (!target.options.lake_enabled)
+  if (!target.options.lake_enabled && !table_.is_rebuild)
     STROM_CO_TRY(co_await check_own_lake(source_, table_.session->source, wanted.descriptor));
   co_return wanted;
 }
@@ -190,6 +191,7 @@ Task<Status> TargetTable::follow_options(const model::TableInfo& target) {
   const TargetOptions wanted = STROM_CO_TRY(co_await wanted_options(target));
   PropertyChecksums checksums = property_checksums(wanted.descriptor);
   if (checksums == table_.state.properties) co_return Status();
+  if (table_.is_rebuild) co_return co_await table_.restart_rebuild("the table's options have changed");
   const std::vector<client::PropertyChange> changes =
       property_changes(table_.state.properties, wanted.descriptor, target);
   if (!changes.empty()) {

@@ -11,6 +11,7 @@
 #include "model/pipeline_defaults.h"
 #include "model/pipeline_registry.h"
 #include "model/pipeline_rules.h"
+#include "model/rebuild.h"
 #include "model/table_path.h"
 
 namespace strom::model {
@@ -42,6 +43,7 @@ constexpr auto kSettingRules = std::to_array<SettingRule>({
     {pipeline_setting::kKeyFormat, "string, bytes, int, long, json, connect-json, registry", true},
     {pipeline_setting::kMode, "append, upsert, debezium, mirror", true},
     {.key = pipeline_setting::kGroups},
+    {.key = pipeline_setting::kRebuild},
     {pipeline_setting::kWithoutHistory, "true, false"},
     {pipeline_setting::kWithDeletedRows, "true, false"},
     {pipeline_setting::kOnBadRecord, "dead-letter, stop", true},
@@ -107,6 +109,10 @@ Status check_mirror_setting(const Pipeline& pipeline, std::string_view key) {
       !(pipeline.mirrors() && !topics))
     return refuse(
         "applies only to a mirror of tables, from fluss://HOST:PORT or with --tables and --mode mirror");
+  if (key == setting::kRebuild &&
+      !(pipeline.mirrors() && pipeline.from.empty() && pipeline.database.empty() && rebuild_of(pipeline) &&
+        pipeline.include.size() == 1 && TablePath::parse(pipeline.include[0]).ok()))
+    return refuse("is set only by `strom table rebuild`");
   if (!pipeline.mirrors()) return {};
   if (key.starts_with(setting::kRegistry) && !topics) return refuse("applies only to topics; leave it out");
   constexpr std::array kDecoding = {setting::kFormat, setting::kKeyFormat, setting::kOnBadRecord,
@@ -199,7 +205,9 @@ bool Pipeline::mirrors() const { return setting(pipeline_setting::kMode) == kMir
 TablePath Pipeline::target_path(std::string_view table) const {
   const size_t dot = table.find('.');
   if (dot == std::string_view::npos) return {database, std::string(table)};
-  return {std::string(table.substr(0, dot)), std::string(table.substr(dot + 1))};
+  const TablePath path{std::string(table.substr(0, dot)), std::string(table.substr(dot + 1))};
+  const std::optional<ReplacementId> rebuild = rebuild_of(*this);
+  return rebuild ? successor_path(path, rebuild->value) : path;
 }
 
 std::string Pipeline::setting(std::string_view key, std::string_view absent) const {

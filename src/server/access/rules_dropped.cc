@@ -1,5 +1,6 @@
 // Access rules of the requests about dropped tables and partitions. ACLs are by name, so those of the table
 // still apply.
+#include "coordinator/dropped/plan.h"
 #include "coordinator/replace/plan.h"
 #include "rpc/proto/dropped.pb.h"
 #include "server/access/guard.h"
@@ -69,6 +70,20 @@ std::vector<auth::Operation> rights_for_removal(const Home& home, bool has_prima
                                                                 : std::vector{kWrite};
 }
 
+std::vector<auth::Operation> rights_for_switch() {
+  return {auth::Operation::kDrop, auth::Operation::kCreate};
+}
+
+// CREATE is a right on the table's database.
+Status require_all(const GuardedCall& call, const model::TablePath& path,
+                   const std::vector<auth::Operation>& rights) {
+  for (const auth::Operation needed : rights)
+    STROM_TRY(call.require(
+        needed == auth::Operation::kCreate ? Resource::database(path.database) : Resource::table(path),
+        needed));
+  return {};
+}
+
 // Returns the rights of the statement that made the record. An undo's record has the kind of the undone one,
 // which a repeated request no longer finds.
 Task<Result<std::vector<auth::Operation>>> rights_for_undo(Home& home, model::TablePath path,
@@ -86,6 +101,10 @@ Task<Result<std::vector<auth::Operation>>> rights_for_undo(Home& home, model::Ta
     if (record.kind == model::Replacement::Kind::kOverwrite) rights.push_back(kWrite);
     co_return rights;
   }
+  for (const coordinator::DroppedState* dropped : coordinator::dropped_named(active->state(), path)) {
+    const auto& replaced = dropped->entry.replaced;
+    if (replaced && (replaced->id == id || replaced->undoes == id)) co_return rights_for_switch();
+  }
   // The request must not go on, because the record may be made meanwhile.
   co_return coordinator::no_replacement(path, id);
 }
@@ -97,12 +116,12 @@ Task<rpc::Response> guard_undo(GuardedCall call) {
   const auto find = [path, id = model::ReplacementId(request.id())](Home& home) {
     return rights_for_undo(home, path, id);
   };
-  for (const auth::Operation needed : STROM_CO_TRY(co_await call.services.home(find)))
-    STROM_CO_TRY(call.require(Resource::table(path), needed));
+  STROM_CO_TRY(require_all(call, path, STROM_CO_TRY(co_await call.services.home(find))));
   co_return co_await call.pass();
 }
 
 Task<Result<std::vector<auth::Operation>>> rights_for_refill(Home& home, proto::RefillRequest request) {
+  if (request.is_switch()) co_return rights_for_switch();
   const auto active = home.coordinator;
   if (active == nullptr) co_return no_coordinator();
   STROM_CO_TRY(co_await active->until_leads());
@@ -117,11 +136,10 @@ Task<Result<std::vector<auth::Operation>>> rights_for_refill(Home& home, proto::
 
 Task<rpc::Response> guard_refill(GuardedCall call) {
   const auto request = STROM_CO_TRY(rpc::parse_message<proto::RefillRequest>(call.body));
-  const Resource table = Resource::table(table_path(request.table_path()));
-  STROM_CO_TRY(call.require(table, auth::Operation::kDescribe));
+  const model::TablePath path = table_path(request.table_path());
+  STROM_CO_TRY(call.require(Resource::table(path), auth::Operation::kDescribe));
   const auto find = [request](Home& home) { return rights_for_refill(home, request); };
-  for (const auth::Operation needed : STROM_CO_TRY(co_await call.services.home(find)))
-    STROM_CO_TRY(call.require(table, needed));
+  STROM_CO_TRY(require_all(call, path, STROM_CO_TRY(co_await call.services.home(find))));
   co_return co_await call.pass();
 }
 

@@ -101,6 +101,14 @@ Task<rpc::Response> guard_list_views(GuardedCall call) {
   co_return rpc::reply(response);
 }
 
+Task<rpc::Response> guard_create_table(GuardedCall call) {
+  const auto request = STROM_CO_TRY(rpc::parse_message<proto::CreateTableRequest>(call.body));
+  STROM_CO_TRY(call.require(named_resource(call, request)));
+  if (request.has_successor_of())
+    STROM_CO_TRY(call.require(table_resource(request.table_path()), auth::Operation::kDrop));
+  co_return co_await call.pass();
+}
+
 Task<rpc::Response> guard_create_view(GuardedCall call) {
   const auto request = STROM_CO_TRY(rpc::parse_message<proto::CreateViewRequest>(call.body));
   STROM_CO_TRY(call.require(named_resource(call, request)));
@@ -233,7 +241,7 @@ void add_metadata_rules(AccessRules& rules) {
   using enum rpc::ApiKey;
   rules[kDropDatabase] = guard_named<proto::DropDatabaseRequest>;
   rules[kAlterDatabase] = guard_named<proto::AlterDatabaseRequest>;
-  rules[kCreateTable] = guard_named<proto::CreateTableRequest>;
+  rules[kCreateTable] = guard_create_table;
   rules[kAlterTable] = guard_named<proto::AlterTableRequest>;
   rules[kDropTable] = guard_named<proto::DropTableRequest>;
   rules[kGetTableSchema] = guard_named<proto::GetTableSchemaRequest>;

@@ -26,11 +26,20 @@ async::Task<Result<model::TableDescriptor>> with_lake_catalog(Services& services
   co_return descriptor;
 }
 
+async::Task<Result<std::shared_ptr<const model::TableInfo>>> read_switched_table(Home& home,
+                                                                                 model::TablePath path) {
+  auto table = co_await read_table(home.metastore, path);
+  const bool is_missing =
+      table.code() == ErrorCode::kTableNotExist || table.code() == ErrorCode::kSchemaNotExist;
+  if (!is_missing || !STROM_CO_TRY(co_await await_switch(home.metastore, home.loop, path))) co_return table;
+  co_return co_await read_table(home.metastore, path);
+}
+
 async::Task<Result<proto::GetTableInfoResponse>> get(Services& services, proto::GetTableInfoRequest request) {
   const model::TablePath path = table_path(request.table_path());
   std::optional<std::shared_ptr<const model::TableInfo>> cached;
   if (const auto* known = services.metadata().find(path)) cached = known->info;
-  const auto read = [path](Home& home) { return read_table(home.metastore, path); };
+  const auto read = [path](Home& home) { return read_switched_table(home, path); };
   auto table = STROM_CO_TRY(co_await read_or_cached(services, read, std::move(cached)));
   proto::GetTableInfoResponse response;
   response.set_table_id(table->table_id.value);
@@ -41,7 +50,7 @@ async::Task<Result<proto::GetTableInfoResponse>> get(Services& services, proto::
   if (table->is_rescaled()) response.set_bucket_count_epoch(table->bucket_count_epoch);
   if (table->enforces_ttl) response.set_enforces_ttl(true);
   if (table->purged != model::kNoTimestamp) response.set_purged(table->purged.value);
-  if (table->refill.count > 0) response.set_refill(table->refill.to_json());
+  if (table->refill.is_used()) response.set_refill(table->refill.to_json());
   const ReportedRoots roots = STROM_CO_TRY(co_await reported_roots(services));
   response.set_remote_data_dir(roots.root(table->remote_data_dir));
   co_return response;

@@ -10,8 +10,10 @@ namespace {
 
 async::Task<Result<proto::TableExistsResponse>> exists(Services& services,
                                                        proto::TableExistsRequest request) {
-  const bool found = STROM_CO_TRY(co_await services.home(
-      [path = table_path(request.table_path())](Home& home) { return table_exists(home.metastore, path); }));
+  const bool found =
+      STROM_CO_TRY(co_await services.home([path = table_path(request.table_path())](Home& home) {
+        return await_switch(home.metastore, home.loop, path);
+      }));
   proto::TableExistsResponse response;
   response.set_exists(found);
   co_return response;

@@ -241,6 +241,7 @@ Task<Status> Descriptors::write_changes() {
   }
   const coordinator::ReleaseGuard guard{files_, scope_.loop(), scope_.deadline_after(kDescriptorTimeout)};
   const auto permit = STROM_CO_TRY(co_await guard.check(coordinator_.state().epoch, Status()));
+  const uint64_t switch_steps = coordinator_.switch_steps();
   std::set<Subject> batch = std::exchange(urgent_, {});
   for (size_t i = 0; i < kConcurrentDescriptors && !deferred_.empty(); ++i)
     batch.insert(deferred_.extract(deferred_.begin()));
@@ -254,7 +255,7 @@ Task<Status> Descriptors::write_changes() {
   STROM_CO_TRY(written);
   index_changed_ |= has_uploads_ && scope_.loop().now() >= renewal_due_;
   Status indexed;
-  if (std::exchange(index_changed_, false)) indexed = co_await write_index(permit);
+  if (std::exchange(index_changed_, false)) indexed = co_await write_index(permit, switch_steps);
   index_changed_ |= !indexed.ok();
   if (indexed.ok()) co_await delete_dropped(permit);
   co_return indexed;
@@ -348,7 +349,7 @@ std::set<Subject> Descriptors::live_subjects() const {
 }
 
 // A descriptor is deleted only once the index says that its table or partition was dropped.
-Task<Status> Descriptors::write_index(fs::ReleasePermit permit) {
+Task<Status> Descriptors::write_index(fs::ReleasePermit permit, uint64_t switch_steps) {
   STROM_CHECK(compared_, "the index is replaced before it was compared with the metadata");
   has_uploads_ = false;
   const int64_t previous =
@@ -357,6 +358,11 @@ Task<Status> Descriptors::write_index(fs::ReleasePermit permit) {
   for (const std::string_view path : {node_paths::kOriginalRoots, node_paths::kIdentities}) {
     std::string data = STROM_CO_TRY(co_await coordinator::read_node(coordinator_.store(), std::string(path)));
     if (!data.empty()) index[std::string(path)] = std::move(data);
+  }
+  // A replaced table counts as dropped only once the descriptors give its name to the next one.
+  if (switch_steps % 2 == 1 || switch_steps != coordinator_.switch_steps()) {
+    index_changed_ = true;
+    co_return Status();
   }
   const coordinator::State& state = coordinator_.state();
   const Options& options = coordinator_.settings().options;

@@ -55,7 +55,7 @@ class Descriptors {
   async::Task<Result<Nodes>> describe(Subject subject);
   async::Task<Status> compare_with_files(std::optional<Nodes> index);
   async::Task<Status> check_not_newer(Subject subject);
-  async::Task<Status> write_index(fs::ReleasePermit permit);
+  async::Task<Status> write_index(fs::ReleasePermit permit, uint64_t switch_steps);
   async::Task<void> delete_dropped(fs::ReleasePermit permit);
   async::Task<Status> write_descriptor(fs::ReleasePermit permit, Subject subject);
   async::Task<Result<Nodes>> describe_table(model::TableId id);

@@ -432,7 +432,7 @@ Status restore_features(Nodes& nodes, const std::string& cluster) {
     // The checkpoint may be older than the first mirror of a topic, and then has kOnlyTableMirrors.
     if (table.properties.contains(model::kMirrorKey) && table.properties.contains(model::kKafkaTopicKey))
       nodes[prefix + std::string(model::feature::kMirrors)].clear();
-    if (table.refill.count > 0 || model::successor_number(path.table))
+    if (table.refill.is_used() || model::successor_number(path.table))
       nodes.try_emplace(prefix + std::string(model::feature::kRefills));
     if (path == model::group_table_path())
       nodes.try_emplace(prefix + std::string(model::feature::kConsumerGroups));

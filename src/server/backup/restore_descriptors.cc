@@ -76,6 +76,14 @@ class Merge {
   int32_t epoch_ = -1;
 };
 
+// Returns where a node of a successor is after its switch, and any other node unchanged.
+std::string public_node(const std::string& node) {
+  if (const auto table = node_paths::parse_table(node)) return node_paths::table(model::public_path(*table));
+  const auto partition = node_paths::parse_partition(node);
+  return partition ? node_paths::partition(model::public_path(partition->path), partition->partition.value())
+                   : node;
+}
+
 Status Merge::read_base() {
   next_[0] = STROM_TRY(counter_of(nodes_, node_paths::kTableIdCounter));
   next_[1] = STROM_TRY(counter_of(nodes_, node_paths::kPartitionIdCounter));
@@ -135,6 +143,12 @@ Status Merge::add(Subject subject, const Nodes& file) {
   STROM_TRY(raise_counter(subject.counter_node(), subject.id + 1));
   if (is_dropped_in_base(subject)) return {};
   if (const auto known = base_.find(subject); known != base_.end() && !file.contains(known->second)) {
+    const auto is_known = [&](const auto& node) { return public_node(node.first) == known->second; };
+    if (std::ranges::any_of(file, is_known)) return {};  // The descriptor is from before a switch.
+    if (file.contains(public_node(known->second))) {     // The base is.
+      erase_subtree(nodes_, known->second);
+      return subject.is_partition ? add_partition(subject, file) : add_table(subject, file);
+    }
     // A cluster that ran on older metadata has issued the ID again.
     findings_.damage.push_back(fmt::format("the descriptor {} is not of {}, which has the same ID",
                                            subject.file_name(), known->second));
@@ -178,11 +192,16 @@ Status Merge::add_partition(Subject subject, const Nodes& file) {
     const auto path = node_paths::parse_partition(node);
     const auto partition = STROM_TRY(model::PartitionRegistration::parse_json(data));
     if (!path || partition.partition_id.value != subject.id) break;
-    const auto table = names_.find(node_paths::table(path->path));
-    if (table == names_.end() || table->second.id != partition.table_id.value) return {};
-    if (!claim_name(subject, node)) return {};
-    nodes_[node] = data;
-    return add_buckets(subject, partition.table_id, file);
+    // The descriptor of a successor's table may have followed a switch earlier than this one.
+    for (const TablePath& name : {model::public_path(path->path), path->path}) {
+      const auto table = names_.find(node_paths::table(name));
+      if (table == names_.end() || table->second.id != partition.table_id.value) continue;
+      const std::string own = name == path->path ? node : public_node(node);
+      if (!claim_name(subject, own)) return {};
+      nodes_[own] = data;
+      return add_buckets(subject, partition.table_id, file);
+    }
+    return {};
   }
   return make_error(ErrorCode::kCorruptRecord, "it does not describe partition ID {}", subject.id);
 }
@@ -266,7 +285,9 @@ Status Merge::add_spool(const Spool& spool, const Nodes& index) {
   const std::map<Subject, std::string> known = registration_nodes(nodes_);
   for (const auto& [subject, file] : spool.descriptors) {
     // A server on outdated metadata may have issued the ID again.
-    if (known.contains(subject) && !file.contains(known.at(subject))) continue;
+    if (known.contains(subject) && !file.contains(known.at(subject)) &&
+        !file.contains(public_node(known.at(subject))))
+      continue;
     if (STROM_TRY(is_live_in(index, subject))) STROM_TRY(add(subject, file));
   }
   return {};

@@ -17,7 +17,22 @@ constexpr size_t kConcurrentDropSeals = 16;
 
 using SealedBucket = std::optional<proto::PbBackupBucket>;
 
-Task<SealedBucket> seal_and_roll(TabletShard& shard, model::TableBucket bucket, Millis duration) {
+SealedBucket confirm_stored_seal(TabletShard& shard, model::TableBucket bucket, int64_t seal) {
+  const auto found = shard.replicas.find(bucket);
+  if (!found.ok()) return std::nullopt;
+  replica::Replica& replica = **found;
+  if (!replica.is_leader() || replica.table().refill.seal != seal || replica.lake().has_running_writes() ||
+      replica.high_watermark() < replica.log().next_offset())
+    return std::nullopt;
+  proto::PbBackupBucket sealed;
+  write(bucket, *sealed.mutable_bucket());
+  sealed.set_sealed_in_epoch(replica.leader_epoch().value);
+  return sealed;
+}
+
+Task<SealedBucket> seal_and_roll(TabletShard& shard, model::TableBucket bucket, Millis duration,
+                                 int64_t stored) {
+  if (stored != 0) co_return confirm_stored_seal(shard, bucket, stored);
   const auto found = shard.replicas.find(bucket);
   if (!found.ok() || !(*found)->is_leader() || !(*found)->lake().seal_for_drop(duration))
     co_return SealedBucket();
@@ -43,10 +58,12 @@ Task<Result<proto::BackupFlushResponse>> seal_and_upload(Services& services,
   std::vector<model::TableBucket> buckets;
   for (const proto::PbBackupBucket& entry : request.buckets())
     buckets.push_back(table_bucket(entry.bucket()));
-  const auto on_owner = [&services, duration](model::TableBucket bucket) {
+  const auto on_owner = [&services, duration, stored = request.stored_seal()](model::TableBucket bucket) {
     return services.tablet(
         services.owner(bucket),
-        [bucket, duration](TabletShard& shard) { return seal_and_roll(shard, bucket, duration); },
+        [bucket, duration, stored](TabletShard& shard) {
+          return seal_and_roll(shard, bucket, duration, stored);
+        },
         SealedBucket());
   };
   proto::BackupFlushResponse response;

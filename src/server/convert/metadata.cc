@@ -17,7 +17,7 @@ void write(const model::TableInfo& table, proto::PbTableMetadata& message) {
   if (table.is_rescaled()) message.set_bucket_count_epoch(table.bucket_count_epoch);
   if (table.enforces_ttl) message.set_enforces_ttl(true);
   if (table.purged != model::kNoTimestamp) message.set_purged(table.purged.value);
-  if (table.refill.count > 0) message.set_refill(table.refill.to_json());
+  if (table.refill.is_used()) message.set_refill(table.refill.to_json());
 }
 
 void write(model::TableId table, std::string_view name, model::PartitionId id,

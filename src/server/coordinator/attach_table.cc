@@ -157,7 +157,7 @@ Task<Status> Attachment::vacate_lake(bool dry_run) {
   const auto lake = home_.lake;
   if (lake == nullptr || home_.coordinator != active_) co_return no_coordinator();
   lake_location_ = STROM_CO_TRY(
-      co_await lake->vacate(model::lake_path(table_->path, table_->properties), *format, dry_run));
+      co_await lake->catalog().vacate(model::lake_path(table_->path, table_->properties), *format, dry_run));
   co_return Status();
 }
 

@@ -44,9 +44,16 @@ async::Task<Result<proto::CreateTableResponse>> create(Services& services, std::
       request.with_defaults() || event.descriptor.custom_properties.contains(model::kLakeReadyKey);
   event.descriptor.custom_properties.erase(model::kLakeReadyKey);
   event.assignment = chosen_replicas(request.assignment());
-  if (request.has_strom_worker())
+  if (request.has_successor_of()) event.successor_of = model::ReplacementId(request.successor_of());
+  if (request.has_strom_worker()) {
     STROM_CO_TRY(co_await check_ingest_worker(services, request.strom_worker()));
-  auto describe = [path = event.path](Home& home) { return describe_created_table(home, path); };
+    if (const auto rebuild = model::successor_number(event.path.table))
+      event.successor_of = model::ReplacementId(*rebuild);
+    event.path = model::public_path(event.path);
+  }
+  auto describe = [path = event.successor_of
+                              ? model::successor_path(event.path, event.successor_of->value)
+                              : event.path](Home& home) { return describe_created_table(home, path); };
   STROM_CO_TRY(co_await submit(services, std::move(event), std::move(client)));
   const auto response = co_await services.home(std::move(describe));
   co_return response.ok() ? *response : proto::CreateTableResponse();

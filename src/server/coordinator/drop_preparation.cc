@@ -87,7 +87,7 @@ Task<void> DropPreparation::measure(coordinator::KeepDropped& keep) {
 DropPreparation::Buckets DropPreparation::unsealed() const {
   Buckets found;
   const coordinator::TableState* table = coordinator_.state().find_table(table_);
-  if (table == nullptr || (!seals_for_lake_ && !coordinator::needs_drop_seal(coordinator_.state(), *table)))
+  if (table == nullptr || (!seals_any_table_ && !coordinator::needs_drop_seal(coordinator_.state(), *table)))
     return found;
   coordinator::each_bucket_of(*table, [&](const TableBucket& name, const BucketState& bucket) {
     if (!drops(name)) return;
@@ -102,6 +102,7 @@ DropPreparation::Buckets DropPreparation::unsealed() const {
 Task<Status> DropPreparation::seal_on(ServerId server, std::vector<TableBucket> buckets, Millis duration) {
   proto::BackupFlushRequest request;
   request.set_seal_ms(duration.count());
+  if (stored_seal_ != 0) request.set_stored_seal(stored_seal_);
   for (const TableBucket& bucket : buckets) write(bucket, *request.add_buckets()->mutable_bucket());
   const auto response = STROM_CO_TRY(co_await rpc::call<rpc::ApiKey::kBackupFlush>(
       channels_(server), std::move(request), scope_.deadline_after(kDropRequestTimeout)));
@@ -128,20 +129,33 @@ Task<void> DropPreparation::seal(Buckets buckets, Millis duration) {
 
 Task<void> DropPreparation::run(coordinator::KeepDropped& keep) {
   keep.seal.valid_until = home_.now() + kDropSealUsableFor.count();
-  const async::Instant limit = scope_.loop().now() + kDropUploadTimeout;
   const coordinator::TableState* table = coordinator_.state().find_table(table_);
-  const bool waits = table != nullptr && coordinator::needs_drop_seal(coordinator_.state(), *table);
-  for (Buckets open = unsealed(); waits && !open.empty() && scope_.loop().now() < limit && !scope_.stopping();
-       open = unsealed()) {
-    co_await seal(std::move(open), kDropSealDuration);
-    if (!unsealed().empty()) co_await async::sleep_for(scope_.loop(), kDropUploadPoll, &scope_.stop_source());
-  }
+  if (table != nullptr && coordinator::needs_drop_seal(coordinator_.state(), *table)) co_await seal_all();
   keep.seal.leaders = sealed_;
   co_await measure(keep);
 }
 
+Task<std::optional<coordinator::PartitionSeal>> DropPreparation::confirm_seal(int64_t stored) {
+  seals_any_table_ = true;
+  stored_seal_ = stored;
+  co_await seal_all();
+  coordinator::PartitionSeal confirmed;
+  confirmed.leaders = sealed_;
+  confirmed.valid_until = model::Timestamp(INT64_MAX);
+  co_return unsealed().empty() ? std::optional(std::move(confirmed)) : std::nullopt;
+}
+
+Task<void> DropPreparation::seal_all() {
+  const async::Instant limit = scope_.loop().now() + kDropUploadTimeout;
+  for (Buckets open = unsealed(); !open.empty() && scope_.loop().now() < limit && !scope_.stopping();
+       open = unsealed()) {
+    co_await seal(std::move(open), kDropSealDuration);
+    if (!unsealed().empty()) co_await async::sleep_for(scope_.loop(), kDropUploadPoll, &scope_.stop_source());
+  }
+}
+
 Task<bool> DropPreparation::seal_within(model::LakeOffsets tiered) {
-  seals_for_lake_ = true;
+  seals_any_table_ = true;
   co_await seal(unsealed(), kDropSealDuration);
   const auto is_tiered = [&](const auto& end) {
     return end.second <= (tiered.contains(end.first) ? tiered.at(end.first) : model::Offset(0));

@@ -34,6 +34,9 @@ class DropPreparation {
   async::Task<void> measure(coordinator::KeepDropped& keep);
   // Seals the buckets that are still open, and returns whether all are sealed and end within `tiered`.
   async::Task<bool> seal_within(model::LakeOffsets tiered);
+  // Returns the leaders once all have the table's stored seal and have committed their logs, or nothing if
+  // that takes ten seconds.
+  async::Task<std::optional<coordinator::PartitionSeal>> confirm_seal(int64_t stored);
   // Lets the leaders take writes again, after a drop that has failed.
   async::Task<void> undo();
 
@@ -52,6 +55,7 @@ class DropPreparation {
   async::Task<Status> seal_on(model::ServerId server, std::vector<model::TableBucket> buckets,
                               Millis duration);
   async::Task<void> seal(Buckets buckets, Millis duration);
+  async::Task<void> seal_all();
   // Returns the buckets that are not sealed yet, by leader; kNoServer stands for none that can be reached.
   Buckets unsealed() const;
 
@@ -61,7 +65,8 @@ class DropPreparation {
   const model::TableId table_;
   async::TaskScope& scope_;
   const std::set<model::PartitionId> partitions_;
-  bool seals_for_lake_ = false;
+  bool seals_any_table_ = false;
+  int64_t stored_seal_ = 0;
   std::map<model::TableBucket, model::LeaderEpoch> sealed_;
   model::LakeOffsets ends_;  // The logs ended here when they were sealed.
 };

@@ -24,6 +24,7 @@ constexpr Millis kLongestProtection = std::chrono::hours(24);
 constexpr Millis kLongestKeepTime = std::chrono::hours(24 * 365 * 100);
 constexpr Millis kLongestExpiryPause = std::chrono::seconds(10);  // The wall clock may jump.
 constexpr Millis kExpiryRetryPause = std::chrono::seconds(1);
+constexpr Millis kLakePurgeRetryPause = std::chrono::seconds(30);
 constexpr size_t kConcurrentDrops = 32;
 
 Status check_protection(Millis duration) {
@@ -37,12 +38,6 @@ model::DroppedTable listed_entry(const coordinator::State& state, const DroppedS
   entry.expired = !dropped.can_undrop();
   entry.incomplete = !entry.expired && coordinator::undrop_risk(state, dropped).has_value();
   return entry;
-}
-
-// The order of a name's drops must not depend on the clocks of two coordinators.
-Timestamp drop_time(const coordinator::State& state, const TablePath& path, Timestamp now) {
-  const auto earlier = coordinator::dropped_named(state, path);
-  return earlier.empty() ? now : std::max(now, earlier.front()->entry.dropped + 1);
 }
 
 // Every drop of such a table leaves an entry, by which a later CREATE moves its lake table out of the way.
@@ -74,6 +69,12 @@ DroppedTables::DroppedTables(const Services& home, Surroundings around, const Me
       expired_early_(metrics.counter("droppedTablesExpiredEarly",
                                      "Number of dropped tables that were deleted early to free a disk.")),
       scope_(home.loop()) {}
+
+// The order of a name's drops must not depend on the clocks of two coordinators.
+Timestamp DroppedTables::drop_time(const TablePath& path, Timestamp now) const {
+  const auto earlier = coordinator::dropped_named(coordinator_.state(), path);
+  return earlier.empty() ? now : std::max(now, earlier.front()->entry.dropped + 1);
+}
 
 Task<Status> DroppedTables::drop_and_keep(TableId id, coordinator::KeepDropped keep, std::string client) {
   const coordinator::TableState* table = coordinator_.state().find_table(id);
@@ -111,10 +112,10 @@ Task<Result<DroppedTables::Entries>> DroppedTables::drop_table(TablePath path, D
         co_await coordinator_.submit(coordinator::DropTable{path, request.ignore_if_missing, TableId(-1)}));
     co_return Entries();
   }
-  if (request.mode == kPurge) STROM_CO_TRY(lake_.check_purge(table->id()));
+  if (request.mode == kPurge) STROM_CO_TRY(lake_.catalog().check_purge(table->id()));
   model::DroppedTable entry{.id = table->id(), .path = path, .dropped = now(), .expired = true};
   const bool keeps = !deletes && request.mode != kPurge && (keep_time > Millis(0) || request.protect);
-  const Timestamp time = drop_time(coordinator_.state(), path, now());
+  const Timestamp time = drop_time(path, now());
   coordinator::KeepDropped keep{.dropped = time, .expires = keeps ? time + keep_time.count() : now()};
   if (request.protect) keep.protected_until = now() + request.protect->count();
   const Status dropped = co_await (
@@ -174,14 +175,14 @@ DroppedTables::Entries DroppedTables::list(const std::optional<std::string>& dat
 
 // The entry goes last, so a purge that fails can be repeated.
 Task<Result<bool>> DroppedTables::purge_entry(TableId id, std::string client) {
-  STROM_CO_TRY(lake_.check_purge(id));
+  STROM_CO_TRY(lake_.catalog().check_purge(id));
   const Status deleted =
       co_await coordinator_.submit(ChangeDropped{id, ChangeDropped::Kind::kDeleteData}, client);
   if (deleted.code() == ErrorCode::kTableNotExist && coordinator_.state().find_table(id) == nullptr)
     co_return false;
   STROM_CO_TRY(deleted);
   if (!coordinator_.state().dropped.contains(id)) co_return false;
-  co_return STROM_CO_TRY(co_await lake_.purge_dropped(id, std::move(client))).is_unstamped;
+  co_return STROM_CO_TRY(co_await lake_.catalog().purge_dropped(id, std::move(client))).is_unstamped;
 }
 
 Task<Result<DroppedTables::Entries>> DroppedTables::purge(TablePath path, std::optional<TableId> id,
@@ -197,7 +198,7 @@ Task<Result<DroppedTables::Entries>> DroppedTables::purge(TablePath path, std::o
   }
   // An earlier release may have left a lake table without an entry.
   if (!id || purged.empty()) {
-    const auto orphan = co_await lake_.purge_orphan(path, id);
+    const auto orphan = co_await lake_.catalog().purge_orphan(path, id);
     if (!orphan.ok()) {
       co_return in_context(orphan.error(), "{}failed to look for a lake table of {}",
                            purged.empty() ? "" : "purged the listed tables, but ", path);
@@ -262,6 +263,31 @@ Task<void> DroppedTables::keep_expiring() {
   }
   kept_.set(0);
   kept_bytes_.set(0);
+}
+
+// The lake table of a replaced table goes at its deadline, even if a full disk has ended its entry earlier.
+Task<void> DroppedTables::keep_purging_lakes() {
+  while (!scope_.stopping()) {
+    std::vector<TableId> due;
+    std::optional<Millis> pause;
+    for (const auto& [id, dropped] : coordinator_.state().dropped) {
+      const model::DroppedTable& entry = dropped.entry;
+      if (!entry.expired || !entry.replaced || entry.shares_lake) continue;
+      if (entry.deadline() <= now()) due.push_back(id);
+      pause = std::min(pause.value_or(kLongestExpiryPause), Millis(entry.deadline() - now()));
+    }
+    bool has_failed = false;
+    for (const TableId id : due) {
+      const auto purged = co_await lake_.catalog().purge_dropped(id, "");
+      if (purged.ok() || scope_.stopping()) continue;
+      has_failed = true;
+      log_warn("coordinator", "failed to delete a replaced table's lake table, retrying reason={}",
+               purged.error().message);
+    }
+    if (has_failed) co_await async::sleep_for(scope_.loop(), kLakePurgeRetryPause, &scope_.stop_source());
+    if (due.empty())
+      co_await coordinator_.changed().wait(pause ? scope_.deadline_after(*pause) : scope_.until_stopped());
+  }
 }
 
 }  // namespace strom::server

@@ -43,7 +43,10 @@ class DroppedTables {
   // All outlive it.
   DroppedTables(const Services& home, Surroundings around, const MetricScope& metrics);
   // To be called once the coordinator has started.
-  void start() { scope_.spawn(keep_expiring()); }
+  void start() {
+    scope_.spawn(keep_expiring());
+    scope_.spawn(keep_purging_lakes());
+  }
   async::Task<void> stop() { return scope_.stop(); }
 
   // These return the dropped tables, and have the errors of their events.
@@ -60,17 +63,33 @@ class DroppedTables {
   // Deletes the data of the oldest of these tables that is not protected, and returns it.
   async::Task<Result<Entries>> expire_early(std::vector<model::TableId> tables);
 
+  // switch.cc. They return once the name's new table has leaders, or has had some time for that.
+  // The decision follows `may_decide` at once.
+  async::Task<Status> switch_to_successor(coordinator::SwitchTable event, std::function<Status()> may_decide,
+                                          std::string client);
+  // The entry of `event.next` exists at the call. As an undrop does, it turns back if a bucket has lost rows.
+  using NextId = std::function<model::ReplacementId()>;
+  async::Task<Result<UndropOutcome>> switch_back(coordinator::SwitchTable event, NextId next_id,
+                                                 std::string client);
+
  private:
+  using RollBack = std::function<async::Task<Error>(model::TableBucket lost)>;
+
   // dropped_tables.cc
+  model::Timestamp drop_time(const model::TablePath& path, model::Timestamp now) const;
   async::Task<Status> drop_and_keep(model::TableId id, coordinator::KeepDropped keep, std::string client);
   // Returns whether a lake table stays, because nothing shows that it is this table's.
   async::Task<Result<bool>> purge_entry(model::TableId id, std::string client);
   async::Task<void> keep_expiring();
+  async::Task<void> keep_purging_lakes();
   model::Timestamp now() const { return home_.now(); }
   // undrop.cc
   async::Task<Status> attach(coordinator::UndropTable event, std::string client);
   async::Task<Result<UndropOutcome>> await_leaders(UndropOutcome outcome, bool accept_loss,
-                                                   std::string client);
+                                                   RollBack roll_back);
+  // switch.cc
+  async::Task<Status> submit_switch(coordinator::SwitchTable event, std::function<Status()> may_decide,
+                                    std::string client);
 
   const Services& home_;
   coordinator::Coordinator& coordinator_;

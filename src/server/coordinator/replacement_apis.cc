@@ -1,6 +1,7 @@
 // STROM_LIST_REPLACEMENTS, STROM_UNDO_REPLACEMENT and STROM_PURGE_REPLACEMENTS.
 #include "server/coordinator/replacement_apis.h"
 
+#include "coordinator/replace/switch.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
 
@@ -62,10 +63,13 @@ Task<Status> release_at_home(Home& home, model::TablePath path, std::optional<st
   if (active == nullptr) co_return why_no_coordinator(home.metastore);
   STROM_CO_TRY(co_await active->until_leads());
   const coordinator::TableState* table = active->state().find_table(path);
-  if (table == nullptr || (!table->is_partitioned() && table->registration.refill.count == 0))
+  const auto replacements = home.replacements;
+  if (table == nullptr || replacements == nullptr) co_return table == nullptr ? Status() : no_coordinator();
+  if (!table->is_partitioned() && table->registration.refill.count == 0 &&
+      coordinator::predecessors_of(active->state(), *table).empty())
     co_return Status();
-  co_return co_await active->submit(
-      coordinator::ReleaseReplacements{table->id(), std::nullopt, std::move(partition)});
+  STROM_CO_TRY(co_await replacements->erase({table->id(), std::nullopt, std::move(partition)}, ""));
+  co_return Status();
 }
 
 }  // namespace

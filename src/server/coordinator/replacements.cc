@@ -4,8 +4,10 @@
 #include <ranges>
 
 #include "coordinator/auto_partition.h"
+#include "coordinator/dropped/plan.h"
 #include "coordinator/replace/plan.h"
 #include "coordinator/replace/refill.h"
+#include "coordinator/replace/switch.h"
 #include "server/convert/names.h"
 
 namespace strom::server {
@@ -27,13 +29,20 @@ void add_kept_partition(const coordinator::PartitionState& partition, proto::PbR
   kept.set_id(partition.registration.partition_id.value);
 }
 
+bool may_have_partition(const coordinator::DroppedState& kept, const coordinator::TableState& table,
+                        const std::string& name) {
+  return kept.entry.has_lake || kept.table.partitions.contains(name) ||
+         kept.table.registration.partition_keys != table.registration.partition_keys;
+}
+
 }  // namespace
 
-Replacements::Replacements(const Services& home, DroppedTables::Surroundings around)
+Replacements::Replacements(const Services& home, DroppedTables::Surroundings around, DroppedTables& dropped)
     : home_(home),
       coordinator_(around.coordinator),
       salvage_(around.salvage),
       lake_(around.lake),
+      dropped_(dropped),
       channels_(std::move(around.channels)),
       scope_(home.loop()) {}
 
@@ -84,6 +93,37 @@ proto::PbReplacement Replacements::describe(const ReplacementState& replacement)
     message.set_obstacle(obstacle);
   }
   return message;
+}
+
+proto::PbReplacement Replacements::describe(const coordinator::DroppedState& replaced) const {
+  const model::DroppedTable& entry = replaced.entry;
+  const model::DroppedTable::Replaced& record = entry.replaced.value();
+  proto::PbReplacement message;
+  write(entry.path, *message.mutable_table_path());
+  message.set_table_id(record.successor.value);
+  message.set_id(record.id.value);
+  message.set_kind(std::string(model::kSwitchKind));
+  message.set_time_ms(entry.dropped.value);
+  message.set_deadline_ms(entry.deadline().value);
+  if (record.undoes) message.set_undoes(record.undoes->value);
+  if (record.rows >= 0) message.set_rows(record.rows);
+  if (entry.local_bytes >= 0) message.set_local_bytes(entry.local_bytes);
+  if (entry.deadline() <= entry.dropped) {
+    message.set_obstacle("strom.drop.keep-time is 0");
+  } else if (!replaced.can_undrop()) {
+    message.set_obstacle(replaced.is_lost ? "a restore has removed the earlier table's replicas"
+                                          : "the earlier table's data has been deleted");
+  } else {
+    message.set_incomplete(coordinator::undrop_risk(coordinator_.state(), replaced).has_value());
+  }
+  return message;
+}
+
+Replacements::Removed Replacements::find_switch(const TablePath& path, ReplacementId id) const {
+  for (const coordinator::DroppedState* dropped : coordinator::dropped_named(coordinator_.state(), path)) {
+    if (dropped->entry.replaced && dropped->entry.replaced->id == id) return describe(*dropped);
+  }
+  return std::nullopt;
 }
 
 Task<void> Replacements::measure_log(model::TableId table, coordinator::KeepReplaced& keep) {
@@ -179,7 +219,35 @@ Task<Result<Replacements::Listed>> Replacements::list(std::optional<TablePath> p
     if (replacement.record.is_undone) continue;
     if (table == nullptr || replacement.record.table == table->id()) listed.push_back(describe(replacement));
   }
+  if (table == nullptr) co_return listed;
+  for (const coordinator::DroppedState* replaced : coordinator::predecessors_of(state, *table)) {
+    if (home_.now() < replaced->entry.deadline()) listed.push_back(describe(*replaced));
+  }
+  std::ranges::sort(listed, std::greater(),
+                    [](const auto& one) { return std::pair(one.time_ms(), one.id()); });
   co_return listed;
+}
+
+Task<Result<Replacements::Listed>> Replacements::erase(coordinator::ReleaseReplacements event,
+                                                       std::string client) {
+  Listed erased;
+  std::vector<model::TableId> due;
+  if (const coordinator::TableState* table = coordinator_.state().find_table(event.table)) {
+    for (const coordinator::DroppedState* kept : coordinator::predecessors_of(coordinator_.state(), *table)) {
+      // The earlier ones are linked to the table only through this one.
+      if (due.empty() && event.partition && !may_have_partition(*kept, *table, *event.partition)) continue;
+      due.push_back(kept->entry.id);
+      erased.push_back(describe(*kept));
+    }
+  }
+  for (const model::TableId id : std::views::reverse(due)) {
+    const Status deleted = co_await coordinator_.submit(
+        coordinator::ChangeDropped{id, coordinator::ChangeDropped::Kind::kDeleteData}, client);
+    if (deleted.code() != ErrorCode::kTableNotExist) STROM_CO_TRY(Status(deleted));
+  }
+  Listed released = STROM_CO_TRY(co_await release(std::move(event), std::move(client)));
+  std::ranges::move(released, std::back_inserter(erased));
+  co_return erased;
 }
 
 Task<Result<Replacements::Listed>> Replacements::release(coordinator::ReleaseReplacements event,

@@ -28,7 +28,7 @@ class Replacements {
   };
 
   // All references outlive it.
-  Replacements(const Services& home, DroppedTables::Surroundings around);
+  Replacements(const Services& home, DroppedTables::Surroundings around, DroppedTables& dropped);
   // It is called once the coordinator has started.
   void start() { scope_.spawn(keep_releasing()); }
   async::Task<void> stop() { return scope_.stop(); }
@@ -48,8 +48,9 @@ class Replacements {
   // Deletes what the tables that have or had this name keep, and returns the records concerned.
   async::Task<Result<Listed>> purge(model::TablePath path, std::optional<model::ReplacementId> id,
                                     std::string client);
-  // Does the same for an existing table, or only for its kept partitions of one name.
-  async::Task<Result<Listed>> release(coordinator::ReleaseReplacements event, std::string client);
+  // Does the same for an existing table, or only for its kept partitions of one name. It also deletes the
+  // tables that this one has replaced.
+  async::Task<Result<Listed>> erase(coordinator::ReleaseReplacements event, std::string client);
 
   // Returns the document of the cut, which a reader of the table's lake needs during an undo.
   async::Task<Result<std::string>> cut_of(model::TablePath path, model::ReplacementId id);
@@ -60,11 +61,14 @@ class Replacements {
   async::Task<void> measure_log(model::TableId table, coordinator::KeepReplaced& keep);
   // It also knows the last few refills whose records have reached their deadline.
   Removed find(model::ReplacementId id) const;
+  Removed find_switch(const model::TablePath& path, model::ReplacementId id) const;
 
  private:
   // replacements.cc
   bool wants_undo(Mode mode) const;
   proto::PbReplacement describe(const coordinator::ReplacementState& replacement) const;
+  proto::PbReplacement describe(const coordinator::DroppedState& replaced) const;
+  async::Task<Result<Listed>> release(coordinator::ReleaseReplacements event, std::string client);
   // Describes a removal before it happens, with the obstacle if it will not be kept.
   proto::PbReplacement describe_removal(const coordinator::TableState& table, model::Replacement::Kind kind,
                                         const std::vector<std::string>& names) const;
@@ -80,6 +84,11 @@ class Replacements {
   enum class Tiering : uint8_t { kRequired, kSkipped };
   async::Task<Result<proto::UndoReplacementResponse>> undo_refill(coordinator::DecideRefill event,
                                                                   std::string client);
+  // Returns nothing unless the replacement is a switch.
+  async::Task<Result<std::optional<proto::UndoReplacementResponse>>> undo_switch(model::TablePath path,
+                                                                                 model::ReplacementId id,
+                                                                                 bool accept_loss,
+                                                                                 std::string client);
   async::Task<Status> submit_undo(coordinator::Undo undo, Tiering tiering, std::string client);
   // `back` reverses the undo that has attached these partitions.
   async::Task<Result<proto::UndoReplacementResponse>> await_undo(model::TableId id, coordinator::Undo back,
@@ -91,6 +100,7 @@ class Replacements {
   coordinator::Coordinator& coordinator_;
   coordinator::Salvage& salvage_;
   coordinator::Lake& lake_;
+  DroppedTables& dropped_;
   const ServerChannels channels_;
   int64_t next_id_ = 0;  // Statements that are still being prepared have the IDs before it.
   std::map<model::ReplacementId, proto::PbReplacement> ended_refills_;

@@ -57,6 +57,9 @@ async::Task<Status> submit_at_home(Home& home, coordinator::Event event, std::st
   if (auto* create = std::get_if<coordinator::CreateTable>(&event))
     STROM_CO_TRY(co_await admit_mirror_mark(home, *create));
   if (const auto* create = std::get_if<coordinator::CreateTable>(&event);
+      create != nullptr && create->successor_of)
+    STROM_CO_TRY(co_await coordinator::require_feature(*coordinator, model::feature::kRefills));
+  if (const auto* create = std::get_if<coordinator::CreateTable>(&event);
       create != nullptr && coordinator::is_diskless(create->descriptor.properties)) {
     const auto keeper = home.wal;
     STROM_CO_TRY(co_await keeper->admit(*create));

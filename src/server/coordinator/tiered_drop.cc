@@ -88,7 +88,7 @@ Task<Result<Replacements::PartitionDrop>> Replacements::drop_partition(coordinat
   }
   if (mode != Mode::kPurge || (!dropped.ok() && dropped.code() != ErrorCode::kPartitionNotExists))
     co_return dropped;
-  const Listed released = STROM_CO_TRY(co_await release(purge, std::move(client)));
+  const Listed released = STROM_CO_TRY(co_await erase(purge, std::move(client)));
   co_return dropped.ok() || released.empty() ? dropped : PartitionDrop();
 }
 

@@ -7,6 +7,7 @@
 #include "coordinator/lake/rules.h"
 #include "coordinator/rebalance/resize.h"
 #include "coordinator/replace/plan.h"
+#include "coordinator/replace/switch.h"
 #include "server/coordinator/attached_buckets.h"
 #include "server/coordinator/replacements.h"
 
@@ -73,9 +74,36 @@ Task<Result<proto::UndoReplacementResponse>> Replacements::undo_refill(coordinat
   co_return response;
 }
 
+Task<Result<std::optional<proto::UndoReplacementResponse>>> Replacements::undo_switch(model::TablePath path,
+                                                                                      ReplacementId id,
+                                                                                      bool accept_loss,
+                                                                                      std::string client) {
+  std::optional<proto::UndoReplacementResponse> response;
+  const coordinator::TableState* table = coordinator_.state().find_table(path);
+  if (table == nullptr) co_return response;
+  const auto predecessors = coordinator::predecessors_of(coordinator_.state(), *table);
+  if (!predecessors.empty() && predecessors.front()->entry.replaced->undoes == id) {  // It is a repetition.
+    *response.emplace().mutable_undo() = describe(*predecessors.front());
+    co_return response;
+  }
+  const auto undone =
+      std::ranges::find(predecessors, id, [](const auto* one) { return one->entry.replaced->id; });
+  if (undone == predecessors.end()) co_return response;
+  const coordinator::SwitchTable event{path, table->id(), (*undone)->entry.id, begin_keeping(),
+                                       id,   accept_loss};
+  const UndropOutcome outcome = STROM_CO_TRY(
+      co_await dropped_.switch_back(event, [this] { return begin_keeping().id; }, std::move(client)));
+  response.emplace().set_leaderless_buckets(outcome.leaderless_buckets);
+  response->set_may_lack_rows(outcome.may_lack_rows);
+  if (Removed own = find_switch(path, event.keep.id)) *response->mutable_undo() = *std::move(own);
+  co_return response;
+}
+
 Task<Result<proto::UndoReplacementResponse>> Replacements::undo(model::TablePath path, ReplacementId id,
                                                                 bool accept_loss, std::string client) {
   STROM_CO_TRY(co_await coordinator_.until_leads());
+  if (auto switched = STROM_CO_TRY(co_await undo_switch(path, id, accept_loss, client)))
+    co_return *std::move(switched);
   const coordinator::State& state = coordinator_.state();
   // Queries wait until a worker has restored the lake.
   const coordinator::TableState* table = state.find_table(path);

@@ -32,7 +32,7 @@ Result<const coordinator::DroppedState*> choose_entry(const coordinator::State& 
 }  // namespace
 
 Task<Status> DroppedTables::attach(coordinator::UndropTable event, std::string client) {
-  return lake_.submit_undrop(std::move(event), std::move(client));
+  return lake_.catalog().submit_undrop(std::move(event), std::move(client));
 }
 
 Task<Result<UndropOutcome>> DroppedTables::undrop(TablePath path, std::optional<TableId> id, bool accept_loss,
@@ -51,26 +51,28 @@ Task<Result<UndropOutcome>> DroppedTables::undrop(TablePath path, std::optional<
   STROM_CO_TRY(coordinator_.check(event));
   STROM_CO_TRY(co_await attach(event, client));
   if (outcome.may_lack_rows) salvage_.note_origin(event.table, coordinator::Salvage::Origin::kUndrop);
-  co_return co_await await_leaders(outcome, accept_loss, std::move(client));
+  const auto drop_again = [&](TableBucket lost) -> Task<Error> {
+    const model::DroppedTable& entry = outcome.entry;
+    const coordinator::KeepDropped keep{
+        .dropped = entry.dropped, .expires = entry.expires, .protected_until = entry.protected_until};
+    const Status is_kept = co_await drop_and_keep(entry.id, keep, client);
+    co_return make_error(ErrorCode::kIneligibleReplica,
+                         "no replica has all acknowledged rows of bucket {0} of table {1}{2}; restore the "
+                         "log's files, or run `strom table undrop {1} --id {3} --accept-loss`",
+                         lost, entry.path, is_kept.ok() ? "" : ", which is back with that bucket offline",
+                         entry.id);
+  };
+  co_return co_await await_leaders(outcome, accept_loss, drop_again);
 }
 
 Task<Result<UndropOutcome>> DroppedTables::await_leaders(UndropOutcome outcome, bool accept_loss,
-                                                         std::string client) {
+                                                         RollBack roll_back) {
   const model::DroppedTable& entry = outcome.entry;
   const async::Instant limit = scope_.loop().now() + kAttachedLeadersWithin;
   std::set<TableBucket> elected;
   while (const coordinator::TableState* table = coordinator_.state().find_table(entry.id)) {
     AttachedBuckets buckets = survey_buckets(coordinator_, *table);
-    if (!buckets.lost.empty() && !accept_loss) {
-      const coordinator::KeepDropped keep{
-          .dropped = entry.dropped, .expires = entry.expires, .protected_until = entry.protected_until};
-      const Status dropped = co_await drop_and_keep(entry.id, keep, client);
-      co_return make_error(ErrorCode::kIneligibleReplica,
-                           "no replica has all acknowledged rows of bucket {0} of table {1}{2}; restore the "
-                           "log's files, or run `strom table undrop {1} --id {3} --accept-loss`",
-                           buckets.lost.front(), entry.path,
-                           dropped.ok() ? "" : ", which is back with that bucket offline", entry.id);
-    }
+    if (!buckets.lost.empty() && !accept_loss) co_return co_await roll_back(buckets.lost.front());
     outcome.leaderless_buckets = buckets.leaderless();
     if ((buckets.opening == 0 && buckets.lost.empty()) || scope_.loop().now() >= limit || scope_.stopping() ||
         !coordinator_.leads())

@@ -73,6 +73,7 @@ class KvSnapshots;
 class LogTiering;
 class Readiness;
 class Scanners;
+class Rebuilds;
 class Refills;
 class Replacements;
 class ServerList;
@@ -98,6 +99,7 @@ struct Home {
   std::shared_ptr<DroppedTables> dropped = nullptr;
   std::shared_ptr<Replacements> replacements = nullptr;
   std::shared_ptr<Refills> refills = nullptr;
+  std::shared_ptr<Rebuilds> rebuilds = nullptr;
   DynamicOptions* options = nullptr;                                 // set before requests come
   AccessStore* access = nullptr;                                     // likewise
   std::map<std::string, std::weak_ptr<async::Turns>> counters = {};  // being advanced; see reserve_range()

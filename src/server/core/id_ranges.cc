@@ -35,8 +35,9 @@ Task<Result<std::pair<int64_t, int64_t>>> take_writer_ids(Home& home, std::strin
 Task<Result<int64_t>> reserve_column_range(Home& home, model::TablePath path,
                                            std::optional<model::TableId> id, int32_t column_id,
                                            int64_t count) {
-  const int64_t start = STROM_CO_TRY(
-      co_await reserve_range(home, model::node_paths::auto_increment_counter(path, column_id), count));
+  const Result<int64_t> start =
+      co_await reserve_range(home, model::node_paths::auto_increment_counter(path, column_id), count, 0,
+                             model::node_paths::table(path));
   const auto node = STROM_CO_TRY(co_await home.metastore.get(model::node_paths::table(path)));
   if (node && !node->data.empty()) {
     const auto table = STROM_CO_TRY(model::TableRegistration::parse_json(as_text(node->data)));
@@ -48,7 +49,7 @@ Task<Result<int64_t>> reserve_column_range(Home& home, model::TablePath path,
 }  // namespace
 
 Task<Result<int64_t>> reserve_range(metastore::Metastore& store, std::string counter, int64_t count,
-                                    int64_t least) {
+                                    int64_t least, std::string parent) {
   for (int attempt = 0; attempt < kMaxAttempts; ++attempt) {
     auto node = STROM_CO_TRY(co_await store.get(counter));
     int64_t start = least;
@@ -58,6 +59,8 @@ Task<Result<int64_t>> reserve_range(metastore::Metastore& store, std::string cou
     }
     Buffer next = model::encode_counter(start + count);
     std::vector<Operation> writes;
+    // The counter of a dropped table must not create its node again, for which requests would wait.
+    if (!node && !parent.empty()) writes.push_back(Operation::check(parent, metastore::kAnyVersion));
     writes.push_back(node ? Operation::set(counter, std::move(next), node->version)
                           : Operation::create(counter, std::move(next)));
     auto outcome = STROM_CO_TRY(co_await store.commit(std::move(writes)));
@@ -67,11 +70,12 @@ Task<Result<int64_t>> reserve_range(metastore::Metastore& store, std::string cou
                        counter, kMaxAttempts);
 }
 
-Task<Result<int64_t>> reserve_range(Home& home, std::string counter, int64_t count, int64_t least) {
+Task<Result<int64_t>> reserve_range(Home& home, std::string counter, int64_t count, int64_t least,
+                                    std::string parent) {
   std::shared_ptr<async::Turns> queue = home.counters[counter].lock();
   if (queue == nullptr) home.counters[counter] = queue = std::make_shared<async::Turns>(home.loop);
   const auto turn = co_await queue->next();
-  auto start = co_await reserve_range(home.metastore, counter, count, least);
+  auto start = co_await reserve_range(home.metastore, counter, count, least, std::move(parent));
   if (queue.use_count() == 1) home.counters.erase(counter);
   co_return start;
 }

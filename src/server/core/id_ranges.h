@@ -17,11 +17,12 @@ class Services;
 struct Home;
 
 // The start of `count` numbers that nobody else has: [start, start + count), with start >= `least`.
-// Lives on: the home shard.
+// It creates the counter only while the node `parent` exists, if that is given. Lives on: the home shard.
 async::Task<Result<int64_t>> reserve_range(metastore::Metastore& store, std::string counter, int64_t count,
-                                           int64_t least = 0);
+                                           int64_t least = 0, std::string parent = {});
 // The same, queued behind this process's other reservations from the counter instead of racing them.
-async::Task<Result<int64_t>> reserve_range(Home& home, std::string counter, int64_t count, int64_t least = 0);
+async::Task<Result<int64_t>> reserve_range(Home& home, std::string counter, int64_t count, int64_t least = 0,
+                                           std::string parent = {});
 
 // IDs of idempotent writers or producers. Restored metadata has an old counter, and a reissued ID would make
 // new batches look like duplicates, so the counter keeps up with the clock. Lives on: one shard.

@@ -71,7 +71,7 @@ Task<Result<proto::CommitLakeTableSnapshotResponse>> commit_lake_snapshots(
       entry.readable_file = snapshot.readable_bucket_offsets_file_path();
     std::optional<int64_t> earliest;
     if (snapshot.has_earliest_snapshot_id_to_keep()) earliest = snapshot.earliest_snapshot_id_to_keep();
-    const Status outcome = co_await lake.registry().commit(table, std::move(entry), earliest);
+    const Status outcome = co_await lake.commit(table, std::move(entry), earliest);
     STROM_CO_TRY(set_lake_outcome(response.add_table_resp(), table, outcome));
   }
   if (!request.lake_table_snapshot_metadata().empty()) co_return response;

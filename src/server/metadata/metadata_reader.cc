@@ -16,6 +16,9 @@ namespace node_paths = model::node_paths;
 
 namespace {
 
+constexpr async::Duration kSwitchAwaitedFor = std::chrono::seconds(5);
+constexpr async::Duration kSwitchPoll = std::chrono::milliseconds(10);
+
 Error no_database(const std::string& name) {
   return make_error(ErrorCode::kDatabaseNotExist, "database {} does not exist", name);
 }
@@ -69,9 +72,22 @@ Task<Result<std::vector<std::string>>> list_tables(Metastore& store, async::Even
   const auto nodes = STROM_CO_TRY(co_await coordinator::read_nodes(store, loop, std::move(paths)));
   std::vector<std::string> tables;
   for (size_t i = 0; i < names.size(); ++i) {
-    if (!nodes[i].empty() && !model::successor_number(names[i])) tables.push_back(std::move(names[i]));
+    if (model::successor_number(names[i])) continue;
+    if (!nodes[i].empty() || STROM_CO_TRY(co_await await_switch(store, loop, {database, names[i]})))
+      tables.push_back(std::move(names[i]));
   }
   co_return tables;
+}
+
+// The node is also empty for a moment during a drop.
+Task<Result<bool>> await_switch(Metastore& store, async::EventLoop& loop, TablePath path) {
+  const async::Instant limit = loop.now() + kSwitchAwaitedFor;
+  while (may_exist(path)) {
+    const auto node = STROM_CO_TRY(co_await store.get(node_paths::table(path)));
+    if (!node || !node->data.empty() || loop.now() >= limit) co_return node && !node->data.empty();
+    co_await async::sleep_for(loop, kSwitchPoll);
+  }
+  co_return false;
 }
 
 Task<Result<bool>> table_exists(Metastore& store, TablePath path) {

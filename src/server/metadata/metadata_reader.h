@@ -29,6 +29,9 @@ async::Task<Result<bool>> database_exists(metastore::Metastore& store, std::stri
 async::Task<Result<std::vector<std::string>>> list_tables(metastore::Metastore& store, async::EventLoop& loop,
                                                           std::string database);
 async::Task<Result<bool>> table_exists(metastore::Metastore& store, model::TablePath path);
+// Like table_exists(), but waits a few seconds while a switch leaves the name without a table.
+async::Task<Result<bool>> await_switch(metastore::Metastore& store, async::EventLoop& loop,
+                                       model::TablePath path);
 // With the newest schema. kTableNotExist.
 async::Task<Result<std::shared_ptr<const model::TableInfo>>> read_table(metastore::Metastore& store,
                                                                         model::TablePath path);

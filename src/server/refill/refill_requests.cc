@@ -9,6 +9,7 @@
 #include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/coordinator/submit.h"
+#include "server/refill/rebuilds.h"
 #include "server/refill/refills.h"
 
 namespace strom::server {
@@ -28,6 +29,10 @@ constexpr size_t kMaxRefillLeases = 100'000;
 Task<Result<RefillResponse>> refill_at_home(Home& home, RefillRequest request, std::string client) {
   const auto refills = home.refills;
   if (refills == nullptr) co_return why_no_coordinator(home.metastore);
+  if (const auto rebuilds = home.rebuilds; request.is_switch() && request.is_rebuild()) {
+    co_return co_await rebuilds->advance(table_path(request.table_path()), model::TableId(request.table_id()),
+                                         model::ReplacementId(request.id()), std::move(client));
+  }
   co_return co_await refills->serve(std::move(request), std::move(client));
 }
 
@@ -65,13 +70,21 @@ Task<Result<RefillResponse>> Refills::serve(RefillRequest request, std::string c
   STROM_CO_TRY(co_await coordinator_.until_leads());
   const model::TablePath path = table_path(request.table_path());
   STROM_CO_TRY(model::validate_table_name(path.table));
+  if (request.is_switch()) {
+    Statement statement{.path = path, .id = model::ReplacementId(request.id()), .is_switch = true};
+    if (request.has_successor_id()) statement.successor = model::TableId(request.successor_id());
+    co_return co_await serve_switch(std::move(statement), request.action(), std::move(client));
+  }
   const TableState* table = state_.find_table(path);
   if (table == nullptr || table->id().value != request.table_id())
     co_return make_error(ErrorCode::kTableNotExist,
                          "table {} was dropped, altered or recreated during the statement", path);
-  const Statement statement{
-      table->id(), model::SchemaId(request.schema_id()), model::ReplacementId(request.id()),
-      coordinator::refill_scope(*table, STROM_CO_TRY(checked_scope(*table, request))), request.with_rows()};
+  const Statement statement{path,
+                            table->id(),
+                            model::SchemaId(request.schema_id()),
+                            model::ReplacementId(request.id()),
+                            coordinator::refill_scope(*table, STROM_CO_TRY(checked_scope(*table, request))),
+                            request.with_rows()};
   if (request.action() == RefillRequest::BEGIN) co_return co_await begin(statement, std::move(client));
   if (request.action() == RefillRequest::WAIT) co_return co_await wait(statement);
   if (request.action() == RefillRequest::LEAVE) co_return co_await leave(statement);
@@ -81,13 +94,15 @@ Task<Result<RefillResponse>> Refills::serve(RefillRequest request, std::string c
   co_return co_await decide(statement, std::move(client));
 }
 
-// The table exists at the call.
+// The table of a refill exists at the call.
 Task<Result<std::string>> Refills::find_obstacle(Statement statement) {
-  const TableState& table = *state_.find_table(statement.table);
-  if (table.registration.refill.step == Refill::Step::kLost) co_return model::lost_refill_error(table.path);
-  if (std::string reason = coordinator::why_no_refill(table); !reason.empty()) co_return reason;
-  if (coordinator::is_lake_table(table)) {
-    const auto removable = co_await lake_.check_removal(table.path, table.id(), table.schema_id);
+  if (!statement.is_switch) {
+    const TableState& table = *state_.find_table(statement.table);
+    if (table.registration.refill.step == Refill::Step::kLost) co_return model::lost_refill_error(table.path);
+    if (std::string reason = coordinator::why_no_refill(table); !reason.empty()) co_return reason;
+    Result<model::Schema> removable = table.schema;
+    if (coordinator::is_lake_table(table))
+      removable = co_await lake_.check_removal(table.path, table.id(), table.schema_id);
     if (removable.code() == ErrorCode::kNotCoordinatorLeader) co_return removable.error();
     if (!removable.ok()) co_return "its lake cannot be rewritten now; see `strom lake status`";
   }
@@ -108,11 +123,11 @@ Task<Result<RefillResponse>> Refills::begin(Statement statement, std::string cli
                          leases_.size());
   STROM_CO_TRY(co_await coordinator::require_feature(coordinator_, model::feature::kRefills));
   statement.id = replacements_.begin_keeping().id;
-  lease_of(statement.table, statement.id);
-  const Status begun =
-      co_await coordinator_.submit(coordinator::BeginRefill{statement.table, statement.schema, statement.id,
-                                                            statement.scope, statement.with_rows},
-                                   std::move(client));
+  lease_of(statement.path, statement.id);
+  const Status begun = co_await coordinator_.submit(
+      coordinator::BeginRefill{statement.table, statement.schema, statement.id, statement.scope,
+                               statement.with_rows, statement.is_switch},
+      std::move(client));
   // The table itself can still be written.
   if (begun.code() == ErrorCode::kInvalidReplicationFactor) {
     response.set_obstacle(fmt::format("the new rows cannot be staged: {}", begun.error().message));
@@ -126,10 +141,10 @@ Task<Result<RefillResponse>> Refills::begin(Statement statement, std::string cli
 Refills::Lease* Refills::find_lease(const Statement& statement) {
   const bool may_be_inherited =
       statement.id.value > 0 && statement.id.value < first_own_id_ && leases_.size() < kMaxRefillLeases;
-  const bool is_running = state_.find_table(statement.table) != nullptr &&
+  const bool is_running = !statement.is_switch && state_.find_table(statement.table) != nullptr &&
                           state_.find_table(statement.table)->registration.refill.id == statement.id;
-  return may_be_inherited || is_running || leases_.contains({statement.table, statement.id})
-             ? &lease_of(statement.table, statement.id)
+  return may_be_inherited || is_running || leases_.contains({statement.path, statement.id})
+             ? &lease_of(statement.path, statement.id)
              : nullptr;
 }
 
@@ -159,16 +174,14 @@ bool Refills::is_decided(const Statement& statement) const {
   return refill.id == statement.id || refill.undoes == statement.id || replacements_.find(statement.id);
 }
 
-// REP-1. It completes the event, or returns the response if there can be no decision now.
-Task<Result<std::optional<RefillResponse>>> Refills::secure_successor(Statement statement,
-                                                                      coordinator::DecideRefill& event) {
-  const model::TablePath path = state_.find_table(statement.table)->path;
-  const TableState* successor = state_.find_table(model::successor_path(path, statement.id.value));
+// REP-1.
+Task<Result<Refills::Secured>> Refills::secure_successor(Statement statement) {
+  const TableState* successor = state_.find_table(model::successor_path(statement.path, statement.id.value));
   if (successor == nullptr)
-    co_return make_error(ErrorCode::kInvalidTable, "the new rows of {} are gone", path);
-  event.successor = successor->id();
+    co_return make_error(ErrorCode::kInvalidTable, "the new rows of {} are gone", statement.path);
+  Secured secured{.successor = successor->id()};
   const std::vector<model::TableBucket> buckets = buckets_in(*successor, {});
-  std::shared_ptr<BackupUploads>& kept = lease_of(statement.table, statement.id).uploads;
+  std::shared_ptr<BackupUploads>& kept = lease_of(statement.path, statement.id).uploads;
   if (kept == nullptr) kept = std::make_shared<BackupUploads>(home_, *successor, buckets);
   const std::shared_ptr<BackupUploads> uploads = kept;
   RefillResponse early;
@@ -176,20 +189,29 @@ Task<Result<std::optional<RefillResponse>>> Refills::secure_successor(Statement 
   if (!co_await uploads->poll(site_)) {
     co_await async::sleep_for(scope_.loop(), kRefillUploadPoll, &scope_.stop_source());
     early.set_progress(home_.now().value);
-    co_return std::optional(early);
+    co_return Secured{early};
   }
   if (!uploads->error().empty())
     log_warn("coordinator", "overwriting a table although the backup lacks its new rows table={} reason={}",
-             path, uploads->error());
+             statement.path, uploads->error());
   const auto fsync_one = [this](model::TableBucket bucket) { return fsync_bucket(bucket); };
   for (auto& end : co_await async::for_each(scope_.loop(), buckets, 4 * kRefilledBucketsAtOnce, fsync_one)) {
     if (!end.ok()) co_return Error{ErrorCode::kRequestTimeOut, end.error().message};
-    event.successor_records += *end;
+    secured.records += *end;
   }
-  if (co_await has_room_for_copy(home_, site_, *event.successor) || is_decided(statement))
-    co_return std::optional<RefillResponse>();
+  if (statement.is_switch || co_await has_room_for_copy(home_, site_, secured.successor) ||
+      is_decided(statement))
+    co_return secured;
   early.set_obstacle("the servers' disks lack room for two copies of the new rows");
-  co_return std::optional(early);
+  co_return Secured{early};
+}
+
+std::string Refills::backup_warning(const Statement& statement) const {
+  const auto own = leases_.find({statement.path, statement.id});
+  if (own == leases_.end() || !own->second.uploads || own->second.uploads->error().empty()) return "";
+  return fmt::format(
+      "a restore may find neither the old nor the new rows of {} until `strom backup now` succeeds: {}",
+      statement.path, own->second.uploads->error());
 }
 
 Task<Result<RefillResponse>> Refills::decide(Statement statement, std::string client) {
@@ -197,7 +219,9 @@ Task<Result<RefillResponse>> Refills::decide(Statement statement, std::string cl
   const auto running = jobs_.find(statement.table);
   const bool supersedes = running != jobs_.end() && !running->second->error().empty() &&
                           coordinator::can_supersede(table, statement.scope);
-  if (const Status turn = coordinator::check_refill_turn(table, std::nullopt); !turn.ok() && !supersedes) {
+  Status turn = supersedes ? Status() : coordinator::check_refill_turn(table, std::nullopt);
+  if (turn.ok()) turn = coordinator::check_lake_turn(table, statement.scope);
+  if (!turn.ok()) {
     if (turn.code() != ErrorCode::kRequestTimeOut) co_return turn.error();
     ensure_job(table);
     co_await coordinator_.changed().wait(scope_.deadline_after(kRefillReportPause));
@@ -213,7 +237,10 @@ Task<Result<RefillResponse>> Refills::decide(Statement statement, std::string cl
                                   .scope = statement.scope,
                                   .is_forced = supersedes};
   if (statement.with_rows) {
-    if (auto early = STROM_CO_TRY(co_await secure_successor(statement, event))) co_return *std::move(early);
+    Secured secured = STROM_CO_TRY(co_await secure_successor(statement));
+    if (secured.early) co_return *std::move(secured.early);
+    event.successor = secured.successor;
+    event.successor_records = secured.records;
   }
   event.keep = replacements_.begin_keeping(statement.id);
   co_await replacements_.measure_log(statement.table, event.keep);
@@ -232,11 +259,8 @@ Result<RefillResponse> Refills::report(const Statement& statement) {
   if (refill.step == Refill::Step::kLost) return model::lost_refill_error(table->path);
   RefillResponse response;
   response.set_step(RefillResponse::DONE);
-  if (const auto own = leases_.find({statement.table, statement.id});
-      own != leases_.end() && own->second.uploads && !own->second.uploads->error().empty())
-    response.set_warning(fmt::format(
-        "a restore may find neither the old nor the new rows of {} until `strom backup now` succeeds: {}",
-        table->path, own->second.uploads->error()));
+  if (std::string warning = backup_warning(statement); !warning.empty())
+    response.set_warning(std::move(warning));
   if (auto record = replacements_.find(statement.id); record && record->table_id() == statement.table.value)
     *response.mutable_record() = *std::move(record);
   if (refill.id == statement.id && refill.is_active()) {
@@ -249,7 +273,7 @@ Result<RefillResponse> Refills::report(const Statement& statement) {
     return response;
   }
   if (refill.id == statement.id || response.record().has_filled_ms()) return response;
-  const auto lease = leases_.find({statement.table, statement.id});
+  const auto lease = leases_.find({statement.path, statement.id});
   std::string reason = lease != leases_.end() ? lease->second.failure : "";
   if (const auto job = jobs_.find(statement.table); job != jobs_.end() && job->second->id() == statement.id)
     reason = job->second->failure();
@@ -266,7 +290,7 @@ Result<RefillResponse> Refills::report(const Statement& statement) {
 Task<Result<RefillResponse>> Refills::wait(Statement statement) {
   const RefillResponse before = STROM_CO_TRY(report(statement));
   if (before.step() == RefillResponse::DONE) co_return before;
-  Lease& lease = lease_of(statement.table, statement.id);
+  Lease& lease = lease_of(statement.path, statement.id);
   lease.heard = scope_.loop().now();
   if (!lease.has_left && state_.find_table(statement.table)->registration.refill.is_abandoned)
     STROM_CO_TRY(co_await coordinator_.submit(

@@ -1,5 +1,6 @@
 #include "server/refill/refills.h"
 
+#include "coordinator/replace/rebuild.h"
 #include "coordinator/replace/refill.h"
 
 namespace strom::server {
@@ -19,12 +20,13 @@ constexpr Millis kSuccessorReadFor = std::chrono::minutes(10);  // by queries th
 }  // namespace
 
 Refills::Refills(const Services& home, coordinator::Coordinator& coordinator, coordinator::Lake& lake,
-                 Replacements& replacements, ServerChannels channels)
+                 Keepers keepers, ServerChannels channels)
     : home_(home),
       coordinator_(coordinator),
       state_(coordinator.state()),
       lake_(lake),
-      replacements_(replacements),
+      dropped_(keepers.dropped),
+      replacements_(keepers.replacements),
       scope_(home.loop()),
       site_{coordinator, std::move(channels), scope_} {}
 
@@ -33,7 +35,7 @@ void Refills::start() {
   scope_.spawn(keep_watching());
 }
 
-Refills::Lease& Refills::lease_of(model::TableId table, model::ReplacementId id) {
+Refills::Lease& Refills::lease_of(const model::TablePath& table, model::ReplacementId id) {
   return leases_.try_emplace({table, id}, Lease{scope_.loop().now()}).first->second;
 }
 
@@ -47,13 +49,13 @@ void Refills::ensure_job(const TableState& table) {
   const auto job =
       std::make_shared<RefillJob>(RefillJob::Surroundings{home_, site_, lake_, replacements_}, table);
   jobs_[table.id()] = job;
-  scope_.spawn(run_job(job, table.id()));
+  scope_.spawn(run_job(job, table.path, table.id()));
 }
 
-Task<void> Refills::run_job(std::shared_ptr<RefillJob> job, model::TableId table) {
+Task<void> Refills::run_job(std::shared_ptr<RefillJob> job, model::TablePath path, model::TableId table) {
   co_await job->run();
   jobs_.erase(table);
-  lease_of(table, job->id()).failure = job->failure();
+  lease_of(path, job->id()).failure = job->failure();
   const TableState* found = state_.find_table(table);
   if (found != nullptr && coordinator_.leads() && !scope_.stopping()) ensure_job(*found);
 }
@@ -75,14 +77,14 @@ bool Refills::is_needed(const TableState& successor) {
            home_.now() < record.filled + kSuccessorReadFor.count();
   }
   return !is_decided({.table = table->id(), .id = id}) &&
-         !has_lapsed(lease_of(table->id(), id), kRefillLease);
+         !has_lapsed(lease_of(table->path, id), kRefillLease);
 }
 
 std::vector<coordinator::Event> Refills::due_events(bool& has_work) {
   std::vector<coordinator::Event> due;
   for (const auto& [path, table] : state_.tables) {
     const Refill& refill = table.registration.refill;
-    if (model::successor_number(path.table)) {
+    if (model::successor_number(path.table) && !coordinator::is_rebuild_successor(table)) {
       has_work = true;
       if (!is_needed(table))
         due.emplace_back(coordinator::DropTable{
@@ -93,7 +95,7 @@ std::vector<coordinator::Event> Refills::due_events(bool& has_work) {
     const bool holds_up_others = refill.copies() || refill.is_restoring_lake();
     has_work = has_work || holds_up_others;
     if (holds_up_others && !refill.is_abandoned &&
-        has_lapsed(lease_of(table.id(), refill.id), kRefillAbandonedAfter))
+        has_lapsed(lease_of(path, refill.id), kRefillAbandonedAfter))
       due.emplace_back(AdvanceRefill{table.id(), refill.id, AdvanceRefill::Kind::kAbandon});
     // Records may have ended while the table was dropped, or in a restore. No record has the ID 0.
     if ((refill.held_since || refill.held_snapshot) &&
@@ -105,6 +107,7 @@ std::vector<coordinator::Event> Refills::due_events(bool& has_work) {
 
 Task<void> Refills::keep_watching() {
   while (!scope_.stopping()) {
+    if (!(co_await coordinator_.until_leads()).ok()) co_return;  // A name has no table during a switch.
     bool has_work = false;
     std::vector<coordinator::Event> due = due_events(has_work);
     has_work = has_work || !due.empty();

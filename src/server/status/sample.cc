@@ -165,7 +165,11 @@ ReplicaSample sample_replica(replica::Replica& replica, model::Timestamp now) {
     if (store->indexes() != nullptr) sample_indexes(*store->indexes(), sample);
   } else if (!replica.table().has_primary_key() && !replica.is_historical() && sample.log_start &&
              !sample.has_transactions) {
-    sample.rows = std::max<int64_t>(sample.high_watermark - start - sample.remote.removed_records, 0);
+    // A segment with truncated rows stays for as long as its later rows do.
+    const model::Offset first =
+        sample.is_topic ? start
+                        : std::max(start, replica.table().options.topic.start_offset(sample.bucket.bucket));
+    sample.rows = std::max<int64_t>(sample.high_watermark - first - sample.remote.removed_records, 0);
   }
   return sample;
 }

@@ -8,6 +8,7 @@
 #include "sql/flight/batches.h"
 #include "sql/sql_engine.h"
 #include "sql/write/ingest.h"
+#include "sql/write/table_replacement.h"
 #include "sql/write/write_target.h"
 
 namespace strom::sql {
@@ -68,14 +69,15 @@ Result<model::TablePath> ingest_spelling(const scan::Source& source, model::Tabl
   return path;
 }
 
-// Returns nullopt unless an existing table was dropped.
-Result<std::optional<TableReplacement>> prepare_ingest_table(const scan::Source& source,
-                                                             const model::TablePath& path,
-                                                             const FlightCommand& command,
-                                                             const arrow::Schema& schema, IngestTable table) {
-  const std::optional<TableReplacement> none;
+// Returns null unless an existing table is replaced.
+Result<std::unique_ptr<TableReplacement>> prepare_ingest_table(const scan::Source& source,
+                                                               const model::TablePath& path,
+                                                               const FlightCommand& command,
+                                                               const arrow::Schema& schema,
+                                                               IngestTable table) {
   const auto existing = source.ask(&client::Admin::table, path);
-  if (existing.ok() && command.if_exists == IfTableExists::kAppend) return none;
+  if (existing.ok() && command.if_exists == IfTableExists::kAppend)
+    return std::unique_ptr<TableReplacement>();
   if (existing.ok() && command.if_exists == IfTableExists::kFail)
     return make_error(ErrorCode::kTableAlreadyExist, "table {} already exists", path);
   if (!existing.ok() && !command.create_if_missing) {
@@ -92,10 +94,10 @@ Result<std::optional<TableReplacement>> prepare_ingest_table(const scan::Source&
   // The coordinator checks the user's rights and the definition before it looks for an existing table, so a
   // replacement that it would refuse drops nothing.
   const Status created = create_table_for(source, path, schema, table);
-  if (created.ok()) return none;
+  if (created.ok()) return std::unique_ptr<TableReplacement>();
   if (created.code() != ErrorCode::kTableAlreadyExist || command.if_exists != IfTableExists::kReplace)
     return created.error();
-  return std::optional(STROM_TRY(replace_table_for(source, path, schema, table)));
+  return replace_table_for(source, path, schema, table);
 }
 
 }  // namespace
@@ -124,25 +126,24 @@ Result<int64_t> run_ingest(const FlightOptions& options, FlightStatements& state
         "rows that were in flight may be written too",
         format_duration(options.sandbox.time_limit), acknowledged);
   };
-  std::optional<TableReplacement> replacement;
+  bool replaces = false;
   const Status written = options.with_cluster(caller.user, [&](scan::Source source) -> Status {
     source.warn = [&caller](const std::string& text) { caller.warnings->add(text); };
     if (watch.stopped()) return make_error(kQueryInterrupted, "the ingest was cancelled");
     path = STROM_TRY(ingest_spelling(source, path));
     const IngestTable table{.first_rows = *first, .cancelled = &watch.stopped()};
-    replacement = STROM_TRY(prepare_ingest_table(source, path, command, *rows.schema, table));
+    const auto replacement = STROM_TRY(prepare_ingest_table(source, path, command, *rows.schema, table));
+    replaces = replacement != nullptr;
     const WriteOutcome outcome = write_batches(
-        source, path, *rows.schema,
+        source, replaces ? replacement->target() : path, *rows.schema,
         [&]() -> Result<columnar::Batch> { return first ? *std::exchange(first, std::nullopt) : next(); },
         &watch.stopped());
     acknowledged = outcome.rows;
     if (!replacement) return outcome.status;
-    if (!outcome.status.ok()) return replacement->roll_back(explain(outcome.status.error()));
-    replacement->commit({source, &watch.stopped()});
-    return {};
+    return replacement->end(outcome.status.ok() ? Status() : explain(outcome.status.error()));
   });
   if (written.ok()) return acknowledged;
-  return replacement ? written.error() : explain(written.error());
+  return replaces ? written.error() : explain(written.error());
 }
 
 }  // namespace strom::sql

@@ -9,6 +9,7 @@
 #include "sql/write/arrow_values.h"
 #include "sql/write/assigned_values.h"
 #include "sql/write/table_definition.h"
+#include "sql/write/table_replacement.h"
 #include "sql/write/table_writer.h"
 
 namespace strom::sql {
@@ -97,8 +98,10 @@ Status create_table_for(const scan::Source& source, const model::TablePath& path
   return write_failure(created.error());
 }
 
-Result<TableReplacement> replace_table_for(const scan::Source& source, const model::TablePath& path,
-                                           const arrow::Schema& schema, const IngestTable& table) {
+Result<std::unique_ptr<TableReplacement>> replace_table_for(const scan::Source& source,
+                                                            const model::TablePath& path,
+                                                            const arrow::Schema& schema,
+                                                            const IngestTable& table) {
   const model::TableDescriptor descriptor = STROM_TRY(ingest_descriptor(schema, table));
   const WriteControl control{source, table.cancelled};
   const auto old = source.ask(&client::Admin::table, path);

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <atomic>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -12,9 +13,11 @@
 #include "model/schema.h"
 #include "model/table_path.h"
 #include "scan/source.h"
-#include "sql/write/drop_statements.h"
+#include "sql/write/write_control.h"
 
 namespace strom::sql {
+
+class TableReplacement;
 
 struct IngestTable {
   std::vector<std::string> primary_key = {};  // empty: a log table
@@ -31,9 +34,11 @@ Result<std::vector<model::Column>> columns_for(const arrow::Schema& schema);
 // ErrorCode::kTableAlreadyExist if the table exists and `if_not_exists` is not set.
 Status create_table_for(const scan::Source& source, const model::TablePath& path, const arrow::Schema& schema,
                         const IngestTable& table = {});
-// Replaces the table that create_table_for() has found. The caller commits the result or rolls it back.
-Result<TableReplacement> replace_table_for(const scan::Source& source, const model::TablePath& path,
-                                           const arrow::Schema& schema, const IngestTable& table);
+// Replaces the table that create_table_for() has found. The caller ends the result.
+Result<std::unique_ptr<TableReplacement>> replace_table_for(const scan::Source& source,
+                                                            const model::TablePath& path,
+                                                            const arrow::Schema& schema,
+                                                            const IngestTable& table);
 
 struct WriteOutcome {
   int64_t rows = 0;    // acknowledged by the servers, also if `status` is an error

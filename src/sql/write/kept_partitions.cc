@@ -12,7 +12,7 @@ KeptPartitions::KeptPartitions(const scan::Source& source, const model::TableInf
     : source_(source), table_(table) {
   if (!erases) return;
   if (const auto now = source.ask(&client::Admin::table, table.path); now.ok()) refills_ = now->refill.count;
-  if (table.is_partitioned() || refills_ > 0) before_ = list();
+  before_ = list();
 }
 
 std::vector<client::Replacement> KeptPartitions::list() const {

@@ -28,6 +28,18 @@ ProtectedWrite::ProtectedWrite(const WriteControl& control, const model::TableIn
       table_(table),
       refill_(control.source.connection, table, std::move(partitions), with_rows) {}
 
+ProtectedWrite::ProtectedWrite(const WriteControl& control, const model::TableInfo& table,
+                               model::TableDescriptor successor)
+    : control_(control),
+      table_(table),
+      refill_(control.source.connection, table, std::move(successor)),
+      is_switch_(true) {}
+
+Status ProtectedWrite::end(const Status& filled) {
+  STROM_TRY(conclude(filled.ok() ? finish() : filled.error()));
+  return {};
+}
+
 Result<bool> ProtectedWrite::begin() {
   STROM_TRY(control_.check_running());
   STROM_TRY(control_.run([this](Deadline until) { return keep_result(refill_.begin(until), &obstacle_); }));
@@ -36,9 +48,9 @@ Result<bool> ProtectedWrite::begin() {
 
 void ProtectedWrite::warn_of_obstacle(std::string_view consequence) const {
   if (!control_.source.warn) return;
-  control_.source.warn(
-      fmt::format("the statement is not atomic and cannot be undone for table {}, because {}{}", table_.path,
-                  obstacle_, consequence));
+  control_.source.warn(fmt::format("the statement is not atomic{} for table {}, because {}{}",
+                                   is_switch_ ? "" : " and cannot be undone", table_.path, obstacle_,
+                                   consequence));
 }
 
 Result<int64_t> ProtectedWrite::fill_successor(StagedWrite& write, const WritePlan& plan) {
@@ -71,6 +83,10 @@ Result<RefillReport> ProtectedWrite::conclude(Result<RefillReport> finished) {
   Result<RefillReport> left =
       async::run_blocking(loop, [&] { return refill_.leave(Deadline::after(loop, kLeaveTimeout)); });
   if (left.ok() && left->step >= RefillReport::Step::kFilled) {
+    if (is_switch_ && !left->record)
+      left->record = {.path = table_.path,
+                      .kind = std::string(model::kSwitchKind),
+                      .obstacle = "strom.drop.keep-time is 0"};
     if (source.warn && left->record) source.warn(admin::replacement_notice(*left->record));
     if (source.warn && left->step == RefillReport::Step::kFilled)
       source.warn(admin::pending_lake_notice(table_.path, left->error));
@@ -80,8 +96,10 @@ Result<RefillReport> ProtectedWrite::conclude(Result<RefillReport> finished) {
   if (finished.ok() && left.ok() && left->step == RefillReport::Step::kBuilding) return finished;
   if (finished.ok()) finished = Error{kQueryFailed, finished->obstacle};
   const Error& error = finished.error();
-  if (!has_asked_to_decide_ || (left.ok() && left->step == RefillReport::Step::kBuilding))
-    return reword(error, "{}; table {} has its old rows", error.message, table_.path);
+  if (!has_asked_to_decide_ || (left.ok() && left->step == RefillReport::Step::kBuilding)) {
+    return is_switch_ ? in_context(error, "table {} was not replaced, and has its old rows", table_.path)
+                      : reword(error, "{}; table {} has its old rows", error.message, table_.path);
+  }
   if (left.ok()) {
     return reword(error,
                   "{0}, but the servers go on replacing the rows of {1}; `strom table undo {1} --id {2}` "

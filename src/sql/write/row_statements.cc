@@ -98,29 +98,31 @@ class RowStatement {
       return in_context(allowed.error(), "table {} was not replaced, and has its old rows", statement_.path);
     if (create.with_data) STROM_TRY(write.stage(std::move(rows.batches), targets, utc));
     WriteOutcome outcome;
-    const auto fill = [&]() -> Status {
+    const auto fill = [&](const model::TablePath& target) -> Status {
       if (!create.with_data) return {};
-      Result<WriteOutcome> sent = send_to_new_table(write, draft);
+      Result<WriteOutcome> sent = send_to_new_table(write, draft, target);
       outcome = sent.ok() ? *std::move(sent) : WriteOutcome{0, before_any_row(sent.error())};
       return outcome.status;
     };
     const Result<bool> created = create_described_table(context_.catalog(), statement_, descriptor, fill);
     if (!created.ok() && outcome.status.ok()) return created.error();
     if (!created.ok()) outcome.status = created.error();
+    if (!created.ok() || !*created || !create.with_data) return outcome;
+    if (const auto table = control_.source.ask(&client::Admin::table, statement_.path); table.ok())
+      warn_of_filled_table(control_.source, *table, outcome.rows);
     return outcome;
   }
 
-  Result<WriteOutcome> send_to_new_table(StagedWrite& write, const WritePlan& draft) {
-    const auto table = control_.source.ask(&client::Admin::table, statement_.path);
+  Result<WriteOutcome> send_to_new_table(StagedWrite& write, const WritePlan& draft,
+                                         const model::TablePath& target) {
+    const auto table = control_.source.ask(&client::Admin::table, target);
     if (!table.ok()) return write_failure(table.error());
     if (table->schema != draft.table.schema)
       return make_error(kQueryFailed, "it was altered or recreated during the statement");
     const WritePlan plan = STROM_TRY(plan_of(statement_, *table, draft.given));
     TableWriter writer(control_, plan);
     STROM_TRY(writer.open());
-    WriteOutcome outcome = write.send(writer, *table);
-    if (outcome.status.ok()) warn_of_filled_table(control_.source, *table, outcome.rows);
-    return outcome;
+    return write.send(writer, *table);
   }
 
   StatementContext& context_;

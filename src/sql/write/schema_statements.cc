@@ -8,6 +8,7 @@
 #include "sql/write/drop_statements.h"
 #include "sql/write/statement_parts.h"
 #include "sql/write/table_definition.h"
+#include "sql/write/table_replacement.h"
 #include "sql/write/table_warnings.h"
 #include "sql/write/write_control.h"
 #include "sql/write/write_plan.h"
@@ -186,8 +187,7 @@ Result<bool> is_to_be_created(const ClusterStatement& statement) {
 }
 
 Result<bool> create_described_table(SqlCatalog& catalog, const ClusterStatement& statement,
-                                    const model::TableDescriptor& descriptor,
-                                    const std::function<Status()>& fill) {
+                                    const model::TableDescriptor& descriptor, const FillTable& fill) {
   const scan::Source& source = catalog.source();
   const WriteControl control{source, &catalog.cancelled()};
   STROM_TRY(control.check_running());
@@ -196,7 +196,7 @@ Result<bool> create_described_table(SqlCatalog& catalog, const ClusterStatement&
       source.ask(&Admin::create_table_with_defaults, statement.path, descriptor, IfExists::kFail);
   const bool exists = created.code() == ErrorCode::kTableAlreadyExist;
   if (exists && statement.head.conditional) return false;
-  std::optional<TableReplacement> replacement;
+  std::unique_ptr<TableReplacement> replacement;
   if (exists && statement.head.replace && statement.table) {
     replacement = STROM_TRY(
         TableReplacement::begin(control, *statement.table, descriptor, TableReplacement::IfNotKept::kRefuse));
@@ -206,13 +206,15 @@ Result<bool> create_described_table(SqlCatalog& catalog, const ClusterStatement&
   for (const std::string& warning : std::get<CreateTableStatement>(statement.body).warnings)
     print_warning(source, warning);
   if (created.ok() && !created->empty()) print_warning(source, *created);
-  warn_of_new_table(source, statement.path, descriptor);
-  if (const Status filled = fill ? fill() : Status(); !filled.ok()) {
-    if (replacement) return replacement->roll_back(filled.error());
-    return in_context(filled.error(), "table {} was created, but not filled", statement.path);
+  if (!replacement) {
+    warn_of_new_table(source, statement.path, descriptor);
+    const Status filled = fill ? fill(statement.path) : Status();
+    if (!filled.ok())
+      return in_context(filled.error(), "table {} was created, but not filled", statement.path);
+    return true;
   }
-  if (!replacement) return true;
-  replacement->commit(control);
+  STROM_TRY(replacement->end(fill ? fill(replacement->target()) : Status()));
+  warn_of_new_table(source, statement.path, descriptor);
   if (statement.table->has_primary_key() && !descriptor.has_primary_key())
     print_warning(source, fmt::format("{} had a primary key, and is now a log table", statement.path));
   return true;

@@ -22,10 +22,11 @@ Status change_schema(SqlCatalog& catalog, const ClusterStatement& statement);
 // For CREATE TABLE: false if the table exists and IF NOT EXISTS was given. An existing table is otherwise an
 // error, unless it is to be replaced.
 Result<bool> is_to_be_created(const ClusterStatement& statement);
-// Creates or replaces the table, prints the statement's warnings, and calls `fill`, which may be null. If
-// that fails, a replaced table comes back. False means the same as above.
+// Creates or replaces the table, prints the statement's warnings, and calls `fill`, which may be null, with
+// the table that is to get the rows. If that fails, no table is replaced. False means the same as above.
+using FillTable = std::function<Status(const model::TablePath&)>;
 Result<bool> create_described_table(SqlCatalog& catalog, const ClusterStatement& statement,
                                     const model::TableDescriptor& descriptor,
-                                    const std::function<Status()>& fill = nullptr);
+                                    const FillTable& fill = nullptr);
 
 }  // namespace strom::sql

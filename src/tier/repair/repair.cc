@@ -80,6 +80,10 @@ Status LakeRepair::diagnose() {
     return make_error(ErrorCode::kUnsupportedVersion,
                       "the coordinator cannot repair lake tables; upgrade it to this release of Strom");
   }
+  if (record_.node.awaits_name) {
+    return make_error(ErrorCode::kInvalidTable,
+                      "the lake table of {} is being switched; see `strom lake status`", table_.path);
+  }
   if (!was_held_) was_held_ = record_.node.holds_writes;
   sighted_ = STROM_TRY(sight_table(*warehouse_.catalog, table_, true));
   lineage_ = model::judge_lineage(record_, STROM_TRY(ask(read_record)), sighted_.seen);

@@ -12,12 +12,10 @@ import cli
 import sql
 from harness import poll
 from http_api import ANY_PORT, Api
-from lake import create_lake_table, lake_options, table_location
+from lake import FAST_RETENTION, create_lake_table, lake_options, table_location
 from other_engine import OtherEngine
 from status_api import issues
 
-FAST_RETENTION = {"log.retention.check-interval": "50ms", "log.retention.roll-active-segment.enabled": "true",
-                  "kv.snapshot.interval": "100ms", "kv.snapshot.num-retained": "1"}
 # Values of a parameter `keyed`.
 LOG, KEYED = pytest.param(False, id="log"), pytest.param(True, id="keyed")
 FULL_LOG = pytest.param(False, id="log", marks=pytest.mark.full)

@@ -219,7 +219,7 @@ class StoreSite:
     def keys(self):
         return sorted(row["k"] for row in cli.scan(self.server, "t", *self.flags))
 
-    def kill_during(self, pattern, *arguments):
+    def kill_during(self, pattern, *arguments, restart=True):
         """Kills the server, and with it the process that moves the files, while the store holds such a request."""
         command = [BINARY, *map(str, arguments), "--server", f"localhost:{self.server.port}"]
         started = []
@@ -227,7 +227,8 @@ class StoreSite:
             started[0].kill()
             started[0].wait()
             self.server.kill()
-        self.server.start()
+        if restart:
+            self.server.start()
 
 
 @pytest.fixture
@@ -280,6 +281,29 @@ def test_a_move_or_a_purge_that_is_killed_is_completed_by_the_next_command(make_
     assert not minio.objects("lake/") and not dropped_ids(site.server)
 
 
+@pytest.mark.parametrize("lake_format", [FORMATS[0], pytest.param(FORMATS[1], marks=FULL)])
+def test_no_engine_finds_a_table_while_a_switch_moves_it_and_the_server_finishes_that(make_store_site, minio, lake_format):
+    site = make_store_site(lake_format)
+    site.fill([1, 2])
+    replace = "CREATE OR REPLACE TABLE t WITH ('table.datalake.enabled' = true) AS SELECT 3 AS k"
+
+    def is_readable():
+        prefix = table_location(lake_format, "lake", "t") + "/"
+        return any(re.fullmatch(r"schema/schema-\d+|metadata/v\d+\.metadata\.json", name.removeprefix(prefix))
+                   for name in minio.objects(prefix))
+
+    for method, arguments, keys in [("DELETE", ["sql", "--write", replace], [3]), ("PUT", ["table", "undo", "t"], [1, 2]),
+                                    ("DELETE", ["table", "undo", "t"], [3]), ("PUT", ["sql", "--write", replace], [3])]:
+        site.kill_during(method.encode() + rb" \S*/lake/fluss\S*\.parquet[ ?]", *arguments, restart=False)
+        assert not is_readable(), arguments
+        site.server.start()
+        sync(site.server, "t")
+        assert is_readable() and site.keys() == keys
+    strom_table(site.server, "drop", "t", "--purge")
+    strom_table(site.server, "purge", "t")
+    assert not minio.objects("lake/")
+
+
 @pytest.fixture(scope="module")
 def services(tmp_path_factory):
     with store_and_tool(tmp_path_factory.mktemp("catalogs")) as started:
@@ -309,3 +333,10 @@ def test_a_rest_catalog_renames_the_lake_table(services, make_server, flavor):
     assert site.union_keys() == site.lake_keys() == [1, 4]
     strom_table(site.server, "purge", "t")
     assert site.mock("names") == ["t"] and site.lake_keys() == [1, 4]
+    strom_table(site.server, "rebuild", "t", "--buckets", 3)
+    site.round([5])
+    assert site.union_keys() == site.lake_keys() == [1, 4, 5] and len(site.mock("names")) == 2
+    strom_table(site.server, "undo", "t")
+    site.round([6])
+    strom_table(site.server, "purge", "t")
+    assert site.mock("names") == ["t"] and site.lake_keys() == [1, 4, 6]

@@ -121,9 +121,9 @@ def test_the_dashboard_has_its_view(reader, standalone):
 
 @follows("guides/add-buckets")
 def test_a_table_gets_more_buckets_and_keeps_its_name(reader, standalone):
-    standalone.with_options({"strom.ingest.promote.quiet-period": "200 ms"}).start()
+    standalone.start()
     reader.run()
-    assert {row["__bucket"] for row in scan(standalone, "shop.orders", "--changelog", "--metadata")} == set(range(8))
+    assert {row["__bucket"] for row in scan(standalone, "shop.orders", "--changelog", "--metadata")} == set(range(16))
 
 
 @follows("guides/correct-and-erase")

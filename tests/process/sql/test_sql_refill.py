@@ -1,73 +1,33 @@
 """INSERT OVERWRITE and TRUNCATE are all or nothing for queries and lakes, and an undo returns exactly the old rows."""
 
-import concurrent.futures
-import contextlib
 import datetime
 import json
 import pathlib
 import random
-import shlex
 import signal
-import subprocess
-import threading
 
 import pytest
 
 import cli
-import iceberg_readers
-import paimon_readers
 import sql
 from dropping import replacements
 from harness import expect, find, poll
-from lake import FORMATS, lake_options, sync, table_location
-from server import BINARY
-
-KINDS = {
-    "log": ("", "", {}),
-    "keyed": (", PRIMARY KEY (k)", "", {}),
-    "wal": (", PRIMARY KEY (k)", "", {"table.changelog.image": "WAL"}),
-    "partitioned": ("", "PARTITIONED BY (p)", {}),
-    "partitioned_keyed": (", PRIMARY KEY (p, k)", "PARTITIONED BY (p)", {}),
-}
-LAKE = {"table.datalake.enabled": "true", "table.datalake.freshness": "1h"}
-ALL_BUT_SEVEN = "INSERT OVERWRITE t SELECT k, p, g + 1 FROM t WHERE k <> 7"
-
-
-def write(target, script):
-    return [row[0] for row in sql.values(target, "--write", script)]
-
-
-def create(target, kind, count=20, options=None, table="t"):
-    key, partitions, own = KINDS[kind]
-    settings = ", ".join(f"'{name}' = '{value}'" for name, value in ({"bucket.num": 2} | own | (options or {})).items())
-    write(target, f"""CREATE TABLE {table} (k INT, p STRING, g INT{key}) {partitions} WITH ({settings});
-                      INSERT INTO {table} SELECT range, chr((97 + range % 3)::INT), 0 FROM range({count})""")
-
-
-def rows(target, table="t"):
-    found = sorted(sql.values(target, f"SELECT k, p, g FROM {table}"))
-    assert sql.values(target, f"SELECT count(*) FROM {table}") == [(len(found),)]
-    return found
-
-
-def notice_of(target, statement):
-    done = cli.run(target, "sql", "--write", statement)
-    assert done.returncode == 0, done.stderr
-    return done.stderr
-
-
-def remedy(message, number=1):
-    return shlex.split(message.split("`strom ")[number].split("`")[0])
-
-
-def await_end(target):
-    poll(lambda: not any(one["running"] for one in replacements(target, "t")), "the servers do not finish", 120)
-
-
-@contextlib.contextmanager
-def lake_reader(lake_format, warehouse):
-    with paimon_readers.Reader("pypaimon") if lake_format == "paimon" else iceberg_readers.Reader("pyiceberg") as reader:
-        yield lambda: sorted((row["k"], row["p"], row["g"]) for row in reader.read(table_location(lake_format, warehouse, "t")))
+from lake import FORMATS, lake_options, sync
+from replacing import (
+    ALL_BUT_SEVEN,
+    KINDS,
+    LAKE,
+    Watcher,
+    create,
+    generation_of,
+    lake_reader,
+    notice_of,
+    remedy,
+    replacement,
+    rows,
+    run_until,
+    write,
+)
 
 
 @pytest.mark.parametrize("kind", KINDS)
@@ -206,9 +166,25 @@ class LakeModel:
         assert write(self.server, "TRUNCATE t") == [len(self.rows)]
         self.replace(None, [])
 
+    def replace_table(self):
+        made, values = self.new_rows("abd")
+        write(self.server, f"{replacement(self.kind, LAKE)} AS {values}")
+        self.replace(None, made)
+
+    def rebuild(self):
+        done = cli.run(self.server, "table", "rebuild", "t", "--buckets", 3 + self.generation)
+        self.generation += 1
+        if done.returncode == 0:
+            sync(self.server, "t")
+            self.replace(None, self.rows)
+        else:
+            assert self.keyed and "its lake may have rows that its servers lack" in done.stderr, done.stderr
+
     def take_back(self):
         if self.undo:
             cli.strom(self.server, "table", "undo", "t")
+            if replacements(self.server, "t")[0]["kind"] == "replace":
+                sync(self.server, "t")
             self.replace(*self.undo)
 
     def drop_tiered_partition(self):
@@ -221,7 +197,7 @@ class LakeModel:
     def run(self, steps):
         for step in [self.tier, self.insert, self.overwrite, self.insert, self.take_back, *self.random.choices(
                 [self.insert, self.tier, self.overwrite, self.overwrite, self.truncate, self.take_back, self.take_back,
-                 self.drop_tiered_partition], k=steps), self.tier]:
+                 self.drop_tiered_partition, self.replace_table, self.rebuild], k=steps), self.tier]:
             print(step.__name__)
             step()
             assert rows(self.server) == self.rows
@@ -255,54 +231,7 @@ def test_an_overwrite_keeps_the_expired_rows_that_it_selects_in_the_lake(make_se
     assert sql.values(server, "SELECT count(*) FROM t$lake") == [(4,)]
 
 
-class Watcher:
-    """Queries the table all the time. Every answer must have one generation, completely."""
-
-    def __init__(self, target, count, read_lake=None):
-        self.target, self.count, self.read_lake = target, count, read_lake
-        self.stop = threading.Event()
-        self.pool = concurrent.futures.ThreadPoolExecutor(1)
-        self.watching = self.pool.submit(self.watch)
-
-    def check(self, count, lowest, highest):
-        assert (count, lowest) == (self.count - (highest > 0), highest)
-
-    def watch(self):
-        while not self.stop.is_set():
-            query = "SELECT count(*) n, min(g) a, max(g) b FROM t"
-            done = cli.run(self.target, "sql", "--output", "json", "--timeout", "5s", query)
-            if done.returncode == 0:
-                self.check(*json.loads(done.stdout).values())
-            if self.read_lake:
-                generations = [g for _, _, g in self.read_lake()]
-                self.check(len(generations), min(generations), max(generations))
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.stop.set()
-        self.pool.shutdown()
-        self.watching.result()
-
-
 STEPS = ["begin refill done", "decide refill done", "cut refill done", "fill table done"]
-
-
-def overwrite_until(target, log, step):
-    """Returns the client's process once the coordinator has logged the step, or the statement has ended."""
-    before = log().count(step)
-    client = subprocess.Popen([BINARY, "sql", "--write", ALL_BUT_SEVEN, "--server", f"localhost:{target.port}"],
-                              stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True, start_new_session=True)
-    poll(lambda: log().count(step) > before or client.poll() is not None, f"no {step}", 60, 0.001)
-    return client
-
-
-def generation_of(target, count):
-    await_end(target)
-    ((found, lowest, highest, keys),) = sql.values(target, "SELECT count(*), min(g), max(g), count(DISTINCT k) FROM t")
-    assert (found, keys, lowest) == (count - (highest > 0), found, highest)
-    return highest
 
 
 @pytest.mark.parametrize("kind", ["log", "keyed", pytest.param("partitioned", marks=pytest.mark.full)])
@@ -311,12 +240,12 @@ def test_ctrl_c_and_a_killed_server_leave_all_old_or_all_new_rows(server, kind):
     generation = 0
     with Watcher(server, count):
         for step in STEPS[:3]:
-            client = overwrite_until(server, server.text, step)
+            client = run_until(server, server.text, step)
             client.send_signal(signal.SIGINT)
             message = client.communicate()[1]
             generation += "has its old rows" not in message and "no rows were written" not in message
             assert generation_of(server, count) == generation, message
-        client = overwrite_until(server, server.text, STEPS[2])
+        client = run_until(server, server.text, STEPS[2])
         client.kill()
         client.communicate()
         server.kill()
@@ -338,7 +267,7 @@ def test_kills_of_every_process_in_every_step_leave_one_generation(make_cluster,
         for step in STEPS:
             for victim in ("client", "coordinator", "tablet-0", "tablet-1"):
                 cluster.wait_until_in_sync(120)
-                client = overwrite_until(cluster, lambda: cluster.log("coordinator"), step)
+                client = run_until(cluster, lambda: cluster.log("coordinator"), step)
                 if victim == "client":
                     client.kill()
                 else:

@@ -75,7 +75,7 @@ def test_a_table_is_replaced_by_a_query_of_itself_and_can_be_brought_back(server
     run(server, "CREATE OR REPLACE TABLE r (PRIMARY KEY (k)) AS SELECT range AS k FROM range(3)")
     done = cli.run(server, "sql", "--write", "CREATE OR REPLACE TABLE r AS SELECT k * 10 AS ten FROM r")
     [old] = dropped_ids(server, "r")
-    assert f" ID {old}` can undo this for 1 d" in done.stderr and "is now a log table" in done.stderr
+    assert "`strom table undo fluss.r --id 1` can undo this for 1 d" in done.stderr and "is now a log table" in done.stderr
     assert run(server, "SELECT ten FROM r ORDER BY 1; CREATE OR REPLACE TABLE r (s STRING); FROM r") == [(0,), (10,), (20,)]
     assert run(server, f"DROP TABLE r; UNDROP TABLE r ID {old}; FROM r ORDER BY k") == [(0,), (1,), (2,)]
 

@@ -9,6 +9,8 @@ import cli
 from server import BINARY
 
 FORMATS = ("paimon", "iceberg")
+FAST_RETENTION = {"log.retention.check-interval": "50ms", "log.retention.roll-active-segment.enabled": "true",
+                  "kv.snapshot.interval": "100ms", "kv.snapshot.num-retained": "1"}
 
 
 def lake_options(lake_format, warehouse):

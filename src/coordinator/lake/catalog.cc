@@ -1,8 +1,8 @@
-// The lake tables of dropped tables: moved away for a CREATE, moved back for an undrop, and purged (LAKE-16).
-// Each of these holds the catalog's turn, so no table takes the name meanwhile.
+#include "coordinator/lake/catalog.h"
+
 #include <algorithm>
 
-#include "coordinator/lake/lake.h"
+#include "base/logging.h"
 #include "coordinator/lake/rules.h"
 #include "coordinator/lake/snapshot_reader.h"
 #include "coordinator/reservations.h"
@@ -17,18 +17,12 @@ using model::DroppedLakeOutcome;
 
 namespace {
 
-// Nullopt unless Strom can change the table's lake table.
-std::optional<model::LakeFormat> movable_format(const TableState& table) {
-  const auto options = model::TableOptions::parse(table.registration.properties);
-  const auto format = options.ok() ? options->lake_format : std::nullopt;
-  return format == model::LakeFormat::kPaimon || format == model::LakeFormat::kIceberg ? format
-                                                                                       : std::nullopt;
-}
-
 bool has_lake_name(const TableState& table, const model::DroppedLakes& name) {
   return model::lake_path(table.path, table.registration.properties) == name.path &&
-         movable_format(table) == name.format;
+         movable_format(table.registration.properties) == name.format;
 }
+
+std::string refusal_of(const Status& own) { return own.ok() ? "" : own.error().message; }
 
 Status check_not_shared(const DroppedState& dropped, std::string_view action) {
   model::LakeTableNode node;
@@ -43,7 +37,55 @@ Status check_not_shared(const DroppedState& dropped, std::string_view action) {
 
 }  // namespace
 
-Task<Result<model::DroppedLakes>> Lake::dropped_lakes(TablePath lake_path, model::LakeFormat format) {
+async::Deadline LakeCatalog::deadline() {
+  return scope_.deadline_after(coordinator_.settings().options.get(option::kLakeCatalogTimeout));
+}
+
+Status LakeCatalog::check_in_time(const TablePath& path, async::Deadline deadline) const {
+  if (!deadline.passed(scope_.loop()) && !deadline.stopped()) return {};
+  return make_error(ErrorCode::kUnknownServerError,
+                    "table {}: timed out waiting for other lake catalog operations; retry", path);
+}
+
+Task<Status> LakeCatalog::apply(LakeOperation operation, async::Deadline deadline) {
+  using enum LakeOperation::Kind;
+  const TablePath path = operation.ddl.path;
+  const model::Properties& properties = operation.ddl.descriptor.properties;
+  if (const auto format = movable_format(properties);
+      format && (operation.kind == kCreate || operation.kind == kCheckSwitch)) {
+    operation.dropped =
+        STROM_CO_TRY(co_await dropped_lakes(model::lake_path(path, properties), *format,
+                                            operation.kind == kCreate ? std::nullopt : std::optional(path)));
+  }
+  if (port_ == nullptr)
+    co_return make_error(ErrorCode::kLakeStorageNotConfigured,
+                         "this server was built without a lake catalog");
+  STROM_CO_TRY(check_in_time(path, deadline));
+  const Status applied = co_await port_->apply(
+      std::move(operation), lake_config(coordinator_.state(), coordinator_.settings()).child_options(),
+      deadline);
+  if (!applied.ok())
+    log_warn("coordinator", "lake catalog operation failed table={} reason={}", path,
+             applied.error().message);
+  co_return applied;
+}
+
+Task<Status> LakeCatalog::apply_to_existing(DroppedLakeAction action, TableId id, async::Deadline deadline) {
+  const TableState* table = coordinator_.state().find_table(id);
+  if (table == nullptr) co_return Status();
+  const model::Properties& properties = table->registration.properties;
+  model::DroppedLakes lakes = STROM_CO_TRY(co_await dropped_lakes(
+      model::lake_path(table->path, properties), movable_format(properties).value(), table->path));
+  const auto own = std::ranges::find(lakes.tables, id, &model::DroppedLakes::Table::id);
+  if (own == lakes.tables.end()) co_return Status();
+  // An empty lake table is taken for that of the last one.
+  std::rotate(lakes.tables.begin(), own, own + 1);
+  STROM_CO_TRY(co_await apply_to_dropped({action, std::move(lakes), id}, deadline));
+  co_return Status();
+}
+
+Task<Result<model::DroppedLakes>> LakeCatalog::dropped_lakes(TablePath lake_path, model::LakeFormat format,
+                                                             std::optional<TablePath> existing) {
   model::DroppedLakes found{.path = std::move(lake_path),
                             .format = format,
                             .cluster = STROM_CO_TRY(co_await read_cluster_id(coordinator_.store())),
@@ -58,36 +100,37 @@ Task<Result<model::DroppedLakes>> Lake::dropped_lakes(TablePath lake_path, model
   }
   std::ranges::sort(entries, {}, [](const DroppedState* one) { return one->entry.dropped; });
   for (const DroppedState* dropped : entries) {
-    const Status own = check_not_shared(*dropped, "move or purge");
-    found.tables.push_back(
-        {dropped->entry.id, dropped->table.registration.created, own.ok() ? "" : own.error().message});
+    found.tables.push_back({dropped->entry.id, dropped->table.registration.created,
+                            refusal_of(check_not_shared(*dropped, "move or purge"))});
+  }
+  if (const TableState* table = existing ? state.find_table(*existing) : nullptr;
+      table != nullptr && (is_lake_table(*table) || table->lake) && has_lake_name(*table, found)) {
+    const model::LakeTableNode node = table->lake.value_or(model::LakeTableNode());
+    found.tables.push_back({table->id(), table->registration.created,
+                            refusal_of(model::check_lake_not_shared(node, table->path, "move"))});
   }
   if (found.tables.empty()) co_return found;
-  if (const auto permit = co_await coordinator_.permit_release(catalog_deadline()); !permit.ok()) {
+  if (const auto permit = co_await coordinator_.permit_release(deadline()); !permit.ok()) {
     for (model::DroppedLakes::Table& table : found.tables) table.refusal = permit.error().message;
   }
   co_return found;
 }
 
-Task<Result<DroppedLakeOutcome>> Lake::apply_to_dropped(DroppedLakeOperation operation,
-                                                        async::Deadline deadline) {
+Task<Result<DroppedLakeOutcome>> LakeCatalog::apply_to_dropped(DroppedLakeOperation operation,
+                                                               async::Deadline deadline) {
   if (port_ == nullptr) co_return DroppedLakeOutcome();
-  if (deadline.passed(loop_) || deadline.stopped()) {
-    co_return make_error(ErrorCode::kUnknownServerError,
-                         "table {}: timed out waiting for other lake catalog operations; retry",
-                         operation.dropped.path);
-  }
+  STROM_CO_TRY(check_in_time(operation.dropped.path, deadline));
   co_return co_await port_->apply_to_dropped(
       std::move(operation), lake_config(coordinator_.state(), coordinator_.settings()).child_options(),
       deadline);
 }
 
-Task<Result<DroppedLakeOutcome>> Lake::apply_to_entry(DroppedLakeAction action, TableId table,
-                                                      async::Deadline deadline) {
+Task<Result<DroppedLakeOutcome>> LakeCatalog::apply_to_entry(DroppedLakeAction action, TableId table,
+                                                             async::Deadline deadline) {
   const auto found = coordinator_.state().dropped.find(table);
   if (found == coordinator_.state().dropped.end()) co_return DroppedLakeOutcome();
   const TableState& dropped = found->second.table;
-  const auto format = movable_format(dropped);
+  const auto format = movable_format(dropped.registration.properties);
   if (!format) co_return DroppedLakeOutcome{.is_unstamped = true};
   model::DroppedLakes lakes = STROM_CO_TRY(
       co_await dropped_lakes(model::lake_path(dropped.path, dropped.registration.properties), *format));
@@ -96,12 +139,12 @@ Task<Result<DroppedLakeOutcome>> Lake::apply_to_entry(DroppedLakeAction action, 
   co_return co_await apply_to_dropped({action, std::move(lakes), table}, deadline);
 }
 
-Task<Status> Lake::submit_undrop(UndropTable event, std::string client) {
+Task<Status> LakeCatalog::submit_undrop(UndropTable event, std::string client) {
   const auto& entries = coordinator_.state().dropped;
   if (!entries.contains(event.table) || !entries.at(event.table).entry.has_lake)
     co_return co_await coordinator_.submit(std::move(event), std::move(client));
-  const auto deadline = catalog_deadline();
-  const auto turn = co_await catalog_.next();
+  const auto deadline = this->deadline();
+  const auto turn = co_await turns_.next();
   STROM_CO_TRY(coordinator_.check(event));
   const TableState& table = entries.at(event.table).table;
   STROM_CO_TRY(check_lake_path_is_free(coordinator_.state(), {table.path, table_info(table).descriptor()}));
@@ -109,10 +152,10 @@ Task<Status> Lake::submit_undrop(UndropTable event, std::string client) {
   co_return co_await coordinator_.submit(std::move(event), std::move(client));
 }
 
-Task<Result<std::optional<std::string>>> Lake::vacate(TablePath lake_path, model::LakeFormat format,
-                                                      bool dry_run) {
-  const auto deadline = catalog_deadline();
-  const auto turn = co_await catalog_.next();
+Task<Result<std::optional<std::string>>> LakeCatalog::vacate(TablePath lake_path, model::LakeFormat format,
+                                                             bool dry_run) {
+  const auto deadline = this->deadline();
+  const auto turn = co_await turns_.next();
   model::DroppedLakes lakes = STROM_CO_TRY(co_await dropped_lakes(std::move(lake_path), format));
   if (lakes.tables.empty()) co_return std::optional<std::string>();
   if (dry_run) co_return std::optional(std::string());
@@ -121,7 +164,7 @@ Task<Result<std::optional<std::string>>> Lake::vacate(TablePath lake_path, model
   co_return std::optional(outcome.location);
 }
 
-Status Lake::check_purge(TableId table) const {
+Status LakeCatalog::check_purge(TableId table) const {
   const State& state = coordinator_.state();
   if (const TableState* live = state.find_table(table); live != nullptr && live->lake)
     return model::check_lake_not_shared(*live->lake, live->path, "purge");
@@ -131,9 +174,9 @@ Status Lake::check_purge(TableId table) const {
   return check_not_shared(found->second, "purge");
 }
 
-Task<Result<DroppedLakeOutcome>> Lake::purge_dropped(TableId table, std::string client) {
-  const auto deadline = catalog_deadline();
-  const auto turn = co_await catalog_.next();
+Task<Result<DroppedLakeOutcome>> LakeCatalog::purge_dropped(TableId table, std::string client) {
+  const auto deadline = this->deadline();
+  const auto turn = co_await turns_.next();
   const auto found = coordinator_.state().dropped.find(table);
   if (found == coordinator_.state().dropped.end()) co_return DroppedLakeOutcome();
   STROM_CHECK(found->second.entry.expired, "the dropped table {} can still be undropped", table);
@@ -151,12 +194,12 @@ Task<Result<DroppedLakeOutcome>> Lake::purge_dropped(TableId table, std::string 
   co_return outcome;
 }
 
-Task<Result<std::optional<TableId>>> Lake::purge_orphan(TablePath path, std::optional<TableId> table) {
+Task<Result<std::optional<TableId>>> LakeCatalog::purge_orphan(TablePath path, std::optional<TableId> table) {
   const LakeConfig config = lake_config(coordinator_.state(), coordinator_.settings());
   std::optional<TableId> purged;
   if (!config.unavailable().empty() || !path.validate().ok()) co_return purged;
-  const auto deadline = catalog_deadline();
-  const auto turn = co_await catalog_.next();
+  const auto deadline = this->deadline();
+  const auto turn = co_await turns_.next();
   // The lake table of a running restore has no table yet either, so only its ID selects it.
   const Reservations restores =
       reservations_of(coordinator_.state(), coordinator_.settings(),
