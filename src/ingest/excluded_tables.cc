@@ -5,6 +5,7 @@
 
 #include <fmt/ranges.h>
 
+#include "base/shell_word.h"
 #include "base/strings.h"
 #include "ingest/names.h"
 

@@ -53,12 +53,6 @@ std::string target_name(const SourceName& name, const model::SourceUrl& url,
   return target_name(plain ? name.table : name.to_string(), known);
 }
 
-std::string single_quoted(std::string_view text) {
-  std::string quoted = "'";
-  for (const char c : text) quoted += c == '\'' ? "'\\''" : std::string(1, c);
-  return quoted + "'";
-}
-
 std::string name_before_aside(const std::string& name) {
   const std::string stem = name.substr(0, name.find_last_not_of("0123456789") + 1);
   return stem.ends_with(kAsideSuffix) ? stem.substr(0, stem.size() - kAsideSuffix.size()) : name;

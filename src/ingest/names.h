@@ -22,9 +22,6 @@ std::string target_name(std::string_view wanted, const std::vector<model::Pipeli
 std::string target_name(const SourceName& name, const model::SourceUrl& url,
                         const std::vector<model::PipelineTable>& known);
 
-// Returns the text as one argument of a shell command.
-std::string single_quoted(std::string_view text);
-
 // A column that has been replaced stays in its table as NAME__old, NAME__old2 and so on.
 inline constexpr std::string_view kAsideSuffix = "__old";
 // Returns NAME for such a name, and any other unchanged.

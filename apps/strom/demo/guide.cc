@@ -3,6 +3,7 @@
 #include <cerrno>
 #include <filesystem>
 
+#include "base/shell_word.h"
 #include "strom/demo/rows.h"
 
 namespace strom::app::demo {
@@ -22,9 +23,7 @@ constexpr std::string_view kTrendingQuery = R"(
 std::string shell_word(std::string_view word) {
   constexpr std::string_view kPlain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.,:/@";
   if (word.find_first_not_of(kPlain) == std::string_view::npos) return std::string(word);
-  std::string quoted = "'";
-  for (const char c : word) quoted += c == '\'' ? R"('\'')" : std::string(1, c);
-  return quoted + "'";
+  return single_quoted(word);
 }
 
 std::string absolute_path(const std::string& path) {

@@ -5,6 +5,7 @@
 #include <fmt/ranges.h>
 
 #include "base/display_text.h"
+#include "base/shell_word.h"
 #include "ingest/names.h"
 
 namespace strom::ingest::database {

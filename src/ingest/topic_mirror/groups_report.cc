@@ -8,6 +8,7 @@
 
 #include <fmt/ranges.h>
 
+#include "base/shell_word.h"
 #include "ingest/topic_mirror/groups_obstacles.h"
 
 namespace strom::ingest::topic_mirror {
@@ -257,9 +258,7 @@ std::string command_to_copy_again(const std::string& group, const std::vector<st
   if (!group.empty() && std::ranges::all_of(group, is_plain)) {
     word = shown_group(group);
   } else {
-    for (const char c : group.empty() ? group : shown_group(group))
-      word += c == '\'' ? "'\\''" : std::string(1, c);
-    word = "'" + word + "'";
+    word = single_quoted(group.empty() ? group : shown_group(group));
   }
   std::string options;
   for (const std::string& table : tables) options += " --table " + table;

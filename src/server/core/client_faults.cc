@@ -4,6 +4,7 @@
 
 #include "base/display_text.h"
 #include "base/logging.h"
+#include "base/shell_word.h"
 #include "model/partition.h"
 
 namespace strom::server {
@@ -23,9 +24,7 @@ std::string faulty_client_name(const rpc::ConnectionInfo& client) {
 
 std::string partition_key_argument(std::string_view key) {
   if (!model::invalid_new_name_reason(key)) return std::string(key);
-  std::string quoted = "'";
-  for (const char letter : printable(key)) quoted += letter == '\'' ? "'\\''" : std::string(1, letter);
-  return quoted + "'";
+  return single_quoted(printable(key));
 }
 
 std::string missing_partition_remedy(const model::TableInfo& table, const std::string& name) {
