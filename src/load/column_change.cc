@@ -1,10 +1,13 @@
 #include "load/column_change.h"
 
+#include <functional>
+
 #include <fmt/ranges.h>
 
 #include "admin/table_change.h"
 #include "async/wait_list.h"
 #include "base/display_text.h"
+#include "base/shell_word.h"
 #include "client/conditional_writer.h"
 #include "client/kv_scanner.h"
 #include "client/lake.h"
@@ -47,6 +50,59 @@ Task<Result<model::TableInfo>> alter_and_await(client::Connection& connection, m
                        table.path);
 }
 
+Error changed() {
+  return {ErrorCode::kInvalidTable, "another client has changed the table; stop its writers"};
+}
+
+// Passes all rows of a primary-key table to `visit`, a page at a time.
+Status scan_pages(const model::TableInfo& table, admin::Session& session,
+                  const std::function<Status(std::vector<format::RowValue>)>& visit) {
+  const auto scanner = STROM_TRY(session.run([&](Deadline until) {
+    return client::KvScanner::open(session.connection(), table.path, {.page_bytes = 256 << 10}, until);
+  }));
+  const auto read_all = [&]() -> Status {
+    if (scanner->columns().size() != table.schema.columns().size() ||
+        model::changes_layout(table.schema, scanner->table().schema))
+      return changed();
+    while (!scanner->finished()) {
+      const auto pages = STROM_TRY(session.run([&](Deadline until) { return scanner->poll(until); }));
+      for (const client::KvRows& page : pages) STROM_TRY(visit(STROM_TRY(page.decode())));
+    }
+    return {};
+  };
+  const Status scanned = read_all();
+  session.run([&](Deadline) { return scanner->close(); });
+  return scanned;
+}
+
+std::string successor_in_the_way(const model::Column& successor) {
+  return fmt::format(
+      "it needs the name of column {}; rename that, or drop it if an interrupted change has left it",
+      excerpt(successor.name));
+}
+
+// Returns an empty string if the new type holds every stored value, and the copy would overwrite no other.
+Result<std::string> why_values_do_not_copy(const model::TableInfo& table, const model::Column& column,
+                                           const model::DataType& type, admin::Session& session) {
+  const size_t from = table.schema.index_of(column.name).value();
+  const auto to = table.schema.index_of(model::successor_of(column.name));
+  std::string obstacle;
+  const Status scanned = scan_pages(table, session, [&](const std::vector<format::RowValue>& rows) -> Status {
+    for (const format::RowValue& row : rows) {
+      const Result<format::Value> value = evolved_value(row.fields[from], column.type, type);
+      if (!value.ok()) {
+        obstacle = value.error().message;
+      } else if (to && !row.fields[*to].is_null() && row.fields[*to] != *value) {
+        obstacle = successor_in_the_way(table.schema.columns()[*to]);
+      }
+      if (!obstacle.empty()) return Error{ErrorCode::kInvalidTable, obstacle};
+    }
+    return {};
+  });
+  if (obstacle.empty()) STROM_TRY(Status(scanned));
+  return obstacle;
+}
+
 // Copies the replaced columns of a primary-key table to their successors. It knows them by position, which
 // the renames keep.
 class ColumnCopy {
@@ -68,13 +124,18 @@ class ColumnCopy {
   }
 
   // Fails if a row's successors differ from the columns that they replace.
-  Status verify() { return STROM_TRY(scan(nullptr)) == 0 ? Status() : Status(changed()); }
-
- private:
-  static Error changed() {
-    return {ErrorCode::kInvalidTable, "another client has changed the table; stop its writers"};
+  Status verify() {
+    if (STROM_TRY(scan(nullptr)) != 0) return changed();
+    if (doubtful_ > 0) {
+      fmt::print(stderr,
+                 "warning: another client wrote to {} during the change; {} of the replaced values are null "
+                 "in the old column only, so check that it did not mean to clear them\n",
+                 table_.path, doubtful_);
+    }
+    return {};
   }
 
+ private:
   Status copy_until_complete(client::ConditionalWriter& writer) {
     if (writer.table().schema_id != table_.schema_id) return changed();
     for (int pass = 0; pass < kMaxCopyPasses; ++pass) {
@@ -86,19 +147,7 @@ class ColumnCopy {
 
   // Returns the number of rows with an outdated successor. They are corrected if there is a writer.
   Result<size_t> scan(client::ConditionalWriter* writer) {
-    const auto scanner = STROM_TRY(session_.run([&](Deadline until) {
-      return client::KvScanner::open(session_.connection(), table_.path, {.page_bytes = 256 << 10}, until);
-    }));
-    Result<size_t> outdated = scan_rows(*scanner, writer);
-    session_.run([&](Deadline) { return scanner->close(); });
-    return outdated;
-  }
-
-  Result<size_t> scan_rows(client::KvScanner& scanner, client::ConditionalWriter* writer) {
     const std::vector<model::Column>& columns = table_.schema.columns();
-    if (scanner.columns().size() != columns.size() ||
-        model::changes_layout(table_.schema, scanner.table().schema))
-      return changed();
     std::vector<std::pair<size_t, size_t>> copies;
     for (const std::string& name : replaced_) {
       const auto from = table_.schema.index_of(name);
@@ -107,32 +156,33 @@ class ColumnCopy {
       copies.emplace_back(*from, *to);
     }
     size_t outdated = 0;
-    while (!scanner.finished()) {
-      const auto pages = STROM_TRY(session_.run([&](Deadline until) { return scanner.poll(until); }));
+    STROM_TRY(scan_pages(table_, session_, [&](std::vector<format::RowValue> rows) -> Status {
       std::vector<client::ConditionalChange> changes;
-      for (const client::KvRows& page : pages) {
-        std::vector<format::RowValue> rows = STROM_TRY(page.decode());
-        for (format::RowValue& stored : rows) {
-          format::RowValue row = stored;
-          for (const auto& [from, to] : copies) {
-            // After the renames, writers fill only the successor.
-            if (writer == nullptr && stored.fields[from].is_null()) continue;
-            row.fields[to] =
-                STROM_TRY(evolved_value(stored.fields[from], columns[from].type, columns[to].type));
+      for (format::RowValue& stored : rows) {
+        format::RowValue row = stored;
+        for (const auto& [from, to] : copies) {
+          // After the renames, writers fill only the successor.
+          if (writer == nullptr && stored.fields[from].is_null()) {
+            doubtful_ += stored.fields[to].is_null() ? 0 : 1;
+            continue;
           }
-          if (row != stored) changes.push_back({.row = std::move(row), .expected = std::move(stored)});
+          row.fields[to] =
+              STROM_TRY(evolved_value(stored.fields[from], columns[from].type, columns[to].type));
         }
+        if (row != stored) changes.push_back({.row = std::move(row), .expected = std::move(stored)});
       }
       outdated += changes.size();
-      if (writer == nullptr) continue;
+      if (writer == nullptr) return {};
       STROM_TRY(session_.run([&](Deadline until) { return writer->write_all(std::move(changes), until); }));
-    }
+      return {};
+    }));
     return outdated;
   }
 
   const model::TableInfo table_;
   const std::vector<std::string>& replaced_;
   admin::Session& session_;
+  size_t doubtful_ = 0;
 };
 
 // The copy reads only the servers' rows. A partition can expire at any time, and its rows stay in the lake.
@@ -144,12 +194,6 @@ Task<Result<bool>> lake_may_have_more_rows(client::Connection& connection, model
   // A disabled lake shows its rows again once it is enabled.
   co_return model::has_lake_only_rows(record.node, false) ||
       (table.is_partitioned() && record.node.latest() != nullptr);
-}
-
-std::string shell_word(std::string_view text) {
-  std::string word = "'";
-  for (const char letter : text) word += letter == '\'' ? std::string("'\\''") : std::string(1, letter);
-  return word + "'";
 }
 
 // The copy does not reach the rows that are kept for an undo.
@@ -179,7 +223,13 @@ Status check_retype(const model::TableInfo& table, const model::Column& column, 
       return refuse(
           "with strom.lake.tiering=external a lake table can only gain columns; create a new table");
   }
-  if (model::is_widening(column.type, type)) return {};
+  if (model::is_widening(column.type, type)) {
+    if (column.agg_function) return refuse("it is aggregated; create a new table");
+    const model::Properties& own = table.custom_properties;
+    if (own.contains(model::kLayoutChangesKey) && !model::allows_layout_changes(own))
+      return refuse(fmt::format("{} is false; reset that first", model::kLayoutChangesKey));
+    return {};
+  }
   if (const auto key = model::property_naming(table, column.name))
     return refuse(fmt::format("it is named in the property '{}'; change that first", *key));
   if (!column.type.nullable) return refuse("it is NOT NULL; remove that with `strom table alter`");
@@ -188,8 +238,8 @@ Status check_retype(const model::TableInfo& table, const model::Column& column, 
     return refuse(
         "rows with a merge engine, sequence groups or a TTL cannot be rewritten; rename the column");
   const model::Column* left = table.schema.find(model::successor_of(column.name));
-  if (left != nullptr && !model::same_value_type(left->type, type))
-    return refuse(fmt::format("an interrupted change has left the column {}; drop it", excerpt(left->name)));
+  if (left != nullptr && (!model::same_value_type(left->type, type) || !table.has_primary_key()))
+    return refuse(successor_in_the_way(*left));
   const auto ask_lake = [&](Deadline until) {
     return lake_may_have_more_rows(session.connection(), table, until);
   };
@@ -202,10 +252,13 @@ Status check_retype(const model::TableInfo& table, const model::Column& column, 
   const auto ask_kept = [&](Deadline until) {
     return undo_may_return_rows(session.connection(), table.path, until);
   };
-  if (!STROM_TRY(session.run(ask_kept))) return {};
-  return refuse(fmt::format(
-      "the rows that an undo can return would be null in it; give them up with `strom table purge {}`",
-      table.path));
+  if (STROM_TRY(session.run(ask_kept))) {
+    return refuse(fmt::format(
+        "the rows that an undo can return would be null in it; give them up with `strom table purge {}`",
+        table.path));
+  }
+  const std::string obstacle = STROM_TRY(why_values_do_not_copy(table, column, type, session));
+  return obstacle.empty() ? Status() : refuse(obstacle);
 }
 
 // One ALTER TABLE cannot use a name twice, so a replacement takes three.
@@ -243,7 +296,7 @@ Result<model::TableInfo> change_columns(model::TableInfo table, const model::Sch
         "failed to copy column {}: {}. It is unchanged, and nothing was loaded; correct that and repeat the "
         "command, or drop the unfinished column with `strom table alter {} --set {}=true --drop-column {}`",
         replaced[0], copied.error().message, table.path, model::kLayoutChangesKey,
-        shell_word(model::successor_of(replaced[0])));
+        single_quoted(model::successor_of(replaced[0])));
   }
   table = STROM_TRY(alter(set_aside));
   table = STROM_TRY(alter(take_over));

@@ -145,7 +145,7 @@ class EvolutionPlan {
                         "the merge engine {} does not support partial updates; omit --columns",
                         to_string(*engine));
     }
-    const auto groups = STROM_TRY(model::sequence_groups(planned.properties, planned.schema));
+    const auto groups = STROM_TRY(model::sequence_groups(table_.properties, table_.schema));
     STROM_TRY(
         model::check_whole_groups(groups, planned.schema, {written.targets.begin(), written.targets.end()}));
     const bool takes_not_null = engine || !groups.empty();

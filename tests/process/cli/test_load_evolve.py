@@ -125,16 +125,16 @@ def test_a_dry_run_a_pipe_and_a_forbidden_layout_change_leave_the_table_alone(ta
     table = filled(tables, ["id INT"], [{"id": 1}], "--set", "strom.schema.layout-changes=false")
     content = "id,new\n3000000000,a\n"
     path = tables.file("d.csv", content)
-    assert "adding column new STRING" in evolve(tables, "append", table, path, "--dry-run")
+    assert "adding column new STRING" in evolve(tables, "append", table, tables.file("e.csv", "id,new\n3,a\n"), "--dry-run")
     assert "save it to a file" in failure(tables.server, "append", table, "--format", "csv", "--evolve", stdin=content)
-    assert "strom.schema.layout-changes" in failure(tables.server, "append", table, path, "--evolve")
+    for more in ([], ["--dry-run"]):
+        assert "strom.schema.layout-changes" in failure(tables.server, "append", table, path, "--evolve", *more)
     assert rows_of(tables, table) == [{"id": 1}]
 
 
-def test_a_failed_copy_keeps_the_column_and_can_be_repeated(tables):
+def test_a_value_that_cannot_be_copied_keeps_the_column(tables):
     table, path = filled(tables, ["id INT", "n BIGINT"], [{"id": 1, "n": 2**53 + 1}], *KEY), tables.file("f.csv", "id,n\n2,0.5\n")
-    assert f"cannot hold the stored value {2**53 + 1} exactly" in failure(tables.server, "upsert", table, path, "--evolve")
-    assert [row["n"] for row in rows_of(tables, table)] == [2**53 + 1]
+    assert_refused(tables, "upsert", table, f"cannot hold the stored value {2**53 + 1} exactly")
     write(tables.server, "upsert", table, [{"id": 1, "n": 3}])
     evolve(tables, "upsert", table, path)
     assert rows_of(tables, table) == [{"id": 1, "n__old": 3, "n": 3}, {"id": 2, "n__old": None, "n": 0.5}]
@@ -168,10 +168,29 @@ def run_remedy(server, message):
     strom(server, *shlex.split(message.split("`strom ")[-1].split("`")[0]))
 
 
-def test_the_remedy_of_a_failed_copy_drops_the_unfinished_column(tables):
-    table, path = filled(tables, ["id INT", "n BIGINT"], [{"id": 1, "n": 2**53 + 1}], *KEY), tables.file("f.csv", "id,n\n2,0.5\n")
-    run_remedy(tables.server, failure(tables.server, "upsert", table, path, "--evolve"))
-    assert rows_of(tables, table) == [{"id": 1, "n": 2**53 + 1}]
+def test_only_the_unfinished_column_of_a_copy_is_taken_over(tables):
+    columns = ["id INT", "n INT", "n__rescaled DOUBLE"]
+    own = [{"id": 1, "n": 7, "n__rescaled": 0.7}]
+    assert_refused(tables, "upsert", filled(tables, columns, own, *KEY), "it needs the name of column n__rescaled")
+    assert_refused(tables, "append", filled(tables, columns, own), "it needs the name of column n__rescaled")
+    table = filled(tables, columns, [{"id": 1, "n": 7, "n__rescaled": 7}, {"id": 2, "n": 8}], *KEY)
+    evolve(tables, "upsert", table, tables.file("f.csv", "id,n\n3,0.5\n"))
+    assert [row["n"] for row in rows_of(tables, table)] == [7, 8, 0.5]
+
+
+def test_an_aggregated_column_is_not_widened(tables):
+    table = filled(tables, ["id INT", "n INT"], [{"id": 1, "n": 7}], *KEY,
+                   "--set", "table.merge-engine=aggregation", "--aggregate", "n=sum")
+    path = tables.file("w.csv", "id,n\n1,3000000000\n")
+    assert "it is aggregated" in failure(tables.server, "upsert", table, path, "--evolve", "--dry-run")
+
+
+def test_sequence_groups_are_found_after_a_column_was_dropped(tables):
+    table = filled(tables, ["id INT", "x INT", "a INT", "ts INT", "b INT"], [{"id": 1, "a": 1, "ts": 1, "b": 1}], *KEY,
+                   "--set", "fields.ts.sequence-group=a", "--set", "strom.schema.layout-changes=true")
+    strom(tables.server, "table", "alter", table, "--drop-column", "x")
+    evolve(tables, "upsert", table, tables.file("s.csv", "id,a,ts\n1,2,2\n"), "--columns", "id,a,ts")
+    assert rows_of(tables, table) == [{"id": 1, "a": 2, "ts": 2, "b": 1}]
 
 
 def test_no_undo_returns_rows_that_the_copy_has_missed(tables):
@@ -256,10 +275,17 @@ def test_other_writes_are_copied_or_reported(tmp_path):
         assert [row["n"] for row in rows_of(own, once)] == [0.5, 7, 8]
 
         relay.always = insert(always)
-        assert "stop its writers. It is unchanged" in failure(server, "upsert", always, path, "--evolve")
-        assert "n__old" not in rows_of(own, always)[0]
+        said = failure(server, "upsert", always, path, "--evolve")
+        assert "stop its writers. It is unchanged" in said
 
         relay.reset()
+        run_remedy(server, said)
+        assert rows_of(own, always)[0] == {"id": 1, "n": 7}
+
         relay.raced_keys, relay.steps = {wire.ALTER_TABLE}, [None, insert(late)]  # The second one is the first rename.
         assert "compare n with n__old" in failure(server, "upsert", late, path, "--evolve")
         assert [row["n__old"] for row in rows_of(own, late)] == [7, 8]
+
+        cleared = filled(own, ["id INT", "n INT"], [{"id": 1, "n": 7}], *KEY, "--buckets", 1)
+        relay.steps = [None, lambda: strom(server, "upsert", cleared, own.file("c.csv", "id,n\n1,\n"), "--columns", "id,n")]
+        assert "1 of the replaced values are null in the old column only" in evolve(own, "upsert", cleared, path)
