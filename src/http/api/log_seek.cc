@@ -49,6 +49,7 @@ class LogSeek {
     }
     std::ranges::sort(start_.logs, {}, [](const BucketLog& log) { return log.all.bucket; });
     note_gaps();
+    keep_cursor_full();
     co_return std::move(start_);
   }
 
@@ -58,6 +59,17 @@ class LogSeek {
   bool is_new(const model::TableBucket& key) const {
     if (key.partition && *key.partition > query_.cursor.newest_partition) return true;
     return query_.cursor.next.size() < kMaxCursorBuckets;
+  }
+
+  // A full cursor may have omitted buckets, which would count as new once a partition is dropped.
+  void keep_cursor_full() {
+    if (query_.cursor.next.size() < kMaxCursorBuckets) return;
+    for (const auto& entry : query_.cursor.next) {
+      const auto is_read = [&](const BucketStatus& one) { return bucket_key(one) == entry.first; };
+      if (start_.cursor.next.size() >= kMaxCursorBuckets || std::ranges::any_of(buckets_, is_read)) continue;
+      start_.cursor.next.insert(entry);
+      ++start_.dropped_buckets;
+    }
   }
 
   // The condition of a removal is not stored, so any record up to this time may have a removed row.

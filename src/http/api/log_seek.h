@@ -23,8 +23,9 @@ struct LogStart {
   std::vector<BucketLog> logs;  // the cursor's buckets that can be read now, in its order
   size_t omitted_buckets = 0;   // The cursor has no room for these.
   bool hides_records = false;   // The parameter `removed` has left some out.
+  size_t dropped_buckets = 0;   // The cursor keeps these only to stay full.
 
-  bool is_complete() const { return logs.size() == cursor.next.size(); }
+  bool is_complete() const { return logs.size() + dropped_buckets == cursor.next.size(); }
 };
 
 // Explains in call.missing which records are left out. A seek to an offset or a time fails if a bucket is

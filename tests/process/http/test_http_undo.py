@@ -160,3 +160,14 @@ def test_an_undo_that_cannot_finish_is_reported_as_running_and_goes_on(make_clus
     cluster.resume("tablet-0")
     await_end(api, "t")
     assert by_key(cli.scan(cluster, "t")) == OLD
+
+
+def test_a_cursor_that_has_omitted_buckets_replays_none_after_a_drop(api, admin):
+    admin.strom("sql", "--write", """CREATE TABLE wide (k INT, p INT) PARTITIONED BY (p) WITH ('bucket.num' = 1);
+                                     INSERT INTO wide SELECT range, range FROM range(260)""")
+    page = api.get("tables/fluss/wide/rows")
+    assert page["omitted_buckets"] == 4
+    admin.strom("partition", "drop", "wide", f"p={page['rows'][0]['values'][1]}")
+    for _ in range(3):
+        page = api.get("tables/fluss/wide/rows", cursor=page["cursor"])
+        assert (page["rows"], page["at_end"]) == ([], True)
