@@ -2,6 +2,8 @@
 
 #include <map>
 
+#include <arrow/record_batch.h>
+
 #include "columnar/dropped_tables.h"
 #include "columnar/offset_order.h"
 #include "model/lake_path.h"
@@ -95,6 +97,18 @@ class IngestLake final : public ingest::LakeAccess {
     // The server handles an empty lake table, unless an interrupted move has emptied it.
     if (!found->has_snapshots && !STROM_TRY(lake->dropped_tables()->find(name))) return {};
     return lake->dropped_tables()->move_away(name);
+  }
+
+  Result<bool> has_foreign_changes(const model::TableInfo& table) override {
+    const tier::SightedTable sighted =
+        STROM_TRY(tier::sight_table(*STROM_TRY(catalog(table.options.lake_format.value())), table, false));
+    bool found = false;
+    const auto look = [&found](const lake::SnapshotSummary& snapshot) {
+      found = !snapshot.tiering && snapshot.may_change_rows();
+      return !found;
+    };
+    if (sighted.lake != nullptr) STROM_TRY(sighted.lake->visit_history(look));
+    return found;
   }
 
   Result<std::unique_ptr<ingest::LakeHistory>> open_history(const model::TableInfo& table,

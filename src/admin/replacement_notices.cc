@@ -45,6 +45,12 @@ std::string replacement_summary(const client::Replacement& replacement) {
     if (const auto rows = replacement.rows)
       parts.back() += fmt::format(" with {} {}", *rows, *rows == 1 ? "row" : "rows");
   }
+  if (replacement.shortens_ttl && !replacement.undoes) {
+    parts.emplace_back("shortened the TTL");
+    if (const auto& overdue = replacement.overdue)
+      parts.back() += fmt::format(" to {}, which {} {} exceeded", format_duration(overdue->ttl),
+                                  overdue->rows, overdue->rows == 1 ? "row has" : "rows have");
+  }
   return parts.empty() ? "changed the retention" : fmt::to_string(fmt::join(parts, ", and "));
 }
 
@@ -58,7 +64,7 @@ std::string replacement_notice(const client::Replacement& replacement) {
       format_duration(Millis(replacement.deadline - replacement.filled.value_or(replacement.time))),
       text::timestamp_text({replacement.deadline.value, 0}, "Z"),
       replacement.incomplete ? ", but may lack the newest rows" : "",
-      replacement.is_refill() || replacement.is_switch()
+      replacement.is_refill() || replacement.is_switch() || (replacement.shortens_ttl && !replacement.undoes)
           ? fmt::format("; `strom table purge {}` gives up the old rows earlier", replacement.path)
           : "");
 }
@@ -77,7 +83,8 @@ std::string purge_notice(const std::vector<client::Replacement>& purged) {
   for (const client::Replacement& one : purged) ids.push_back(fmt::format("{}", one.id.value()));
   return fmt::format(
       "deleted the kept {} of {}, so {} {} can no longer be undone",
-      std::ranges::any_of(purged, [](const auto& one) { return one.is_refill() || one.is_switch(); })
+      std::ranges::any_of(
+          purged, [](const auto& one) { return one.is_refill() || one.is_switch() || one.shortens_ttl; })
           ? "rows"
           : "partitions",
       purged.front().path, ids.size() == 1 ? "replacement" : "replacements", text::abridged_list(ids));

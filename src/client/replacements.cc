@@ -30,12 +30,45 @@ Replacement read_replacement(const proto::PbReplacement& from) {
   }
   for (const proto::PbKeyValue& entry : from.scope())
     replacement.scope.entries.emplace_back(entry.key(), entry.value());
+  replacement.shortens_ttl = !replacement.is_refill() && from.has_swaps_partitions();
   replacement.is_running = from.is_running();
   if (from.has_filled_ms()) replacement.filled = model::Timestamp(from.filled_ms());
   return replacement;
 }
 
 namespace {
+
+constexpr Millis kOverdueCountTimeout{5000};
+
+// Returns how many rows of a log without a lake are older than the TTL that the changes set, if they set one.
+Task<Result<OverdueRows>> count_overdue_rows(Connection& connection, model::TablePath path,
+                                             std::vector<PropertyChange> changes, Deadline deadline) {
+  const Error unknown{ErrorCode::kInvalidTable, "no row expires"};
+  const auto change = std::ranges::find(changes, model::kLogTtlKey, &PropertyChange::key);
+  if (change == changes.end()) co_return unknown;
+  Admin admin(connection);
+  model::TableInfo table = STROM_CO_TRY(co_await admin.table(path, deadline));
+  table.properties.erase(change->key);
+  if (change->value) table.properties.set(change->key, *change->value);
+  const Millis ttl = STROM_CO_TRY(model::TableOptions::parse(table.properties)).log_ttl;
+  if (table.has_primary_key() || table.options.lake_enabled || ttl == Millis(0)) co_return unknown;
+  std::vector<model::PhysicalTablePath> logs;
+  if (table.is_partitioned()) {
+    for (const PartitionInfo& one : STROM_CO_TRY(co_await admin.list_all_partitions(path, deadline)))
+      logs.push_back({path, one.partition.name()});
+  } else {
+    logs.push_back({path, std::nullopt});
+  }
+  const model::Timestamp limit(std::max<int64_t>(connection.runtime().clock().wall_ms() - ttl.count(), 0));
+  int64_t rows = 0;
+  for (const model::PhysicalTablePath& log : logs) {
+    const auto starts = STROM_CO_TRY(co_await admin.offsets(log, Position::earliest(), deadline));
+    const auto ends = STROM_CO_TRY(co_await admin.offsets(log, Position::time(limit), deadline));
+    for (size_t i = 0; i < std::min(starts.size(), ends.size()); ++i)
+      rows += std::max<int64_t>(ends[i] - starts[i], 0);
+  }
+  co_return OverdueRows{ttl, rows};
+}
 
 template <ApiKey kKey>
 Task<Result<std::vector<Replacement>>> ask_for_replacements(Connection& connection, model::TablePath path,
@@ -71,6 +104,11 @@ Task<Result<PartitionDrop>> drop_partition(Connection& connection, model::TableP
 Task<Result<std::optional<Replacement>>> alter_options(Connection& connection, model::TablePath path,
                                                        std::vector<PropertyChange> changes,
                                                        Deadline deadline) {
+  // Afterwards those rows are hidden. An unavailable bucket must not hold up the change.
+  const async::Instant now = connection.loop().now();
+  const Deadline counted_by =
+      deadline.earlier(now + std::min<async::Duration>(kOverdueCountTimeout, (deadline.at - now) / 2));
+  const Result<OverdueRows> overdue = co_await count_overdue_rows(connection, path, changes, counted_by);
   proto::AlterTableRequest request;
   set_path(request.mutable_table_path(), path);
   request.set_ignore_if_not_exists(false);
@@ -78,8 +116,10 @@ Task<Result<std::optional<Replacement>>> alter_options(Connection& connection, m
   add_changes(request, changes);
   const auto response = STROM_CO_TRY(co_await ask_coordinator<ApiKey::kAlterTable>(
       connection, std::move(request), Repeat::kAlways, deadline));
-  co_return response.has_strom_removed() ? std::optional(read_replacement(response.strom_removed()))
-                                         : std::nullopt;
+  std::optional<Replacement> removed;
+  if (response.has_strom_removed()) removed = read_replacement(response.strom_removed());
+  if (removed && overdue.ok()) removed->overdue = *overdue;
+  co_return removed;
 }
 
 Task<Result<std::vector<Replacement>>> list_replacements(Connection& connection, model::TablePath path,

@@ -12,6 +12,12 @@
 
 namespace strom::client {
 
+// The rows that were older than a new TTL just before it was set.
+struct OverdueRows {
+  Millis ttl;
+  int64_t rows;
+};
+
 struct Replacement {
   model::TablePath path;
   std::optional<model::ReplacementId> id = std::nullopt;  // It is absent if nothing is kept.
@@ -26,6 +32,8 @@ struct Replacement {
   std::vector<std::string> added_partitions = {};
   std::optional<int64_t> rows = std::nullopt;  // that the servers had just before the removal
   std::optional<int64_t> local_bytes = std::nullopt;
+  bool shortens_ttl = false;
+  std::optional<OverdueRows> overdue = std::nullopt;  // Only alter_options() counts them.
   // The others are for an overwrite or a truncation.
   model::PartitionSpec scope = {};  // It is empty for the whole table.
   bool is_running = false;
@@ -52,7 +60,7 @@ async::Task<Result<PartitionDrop>> drop_partition(Connection& connection, model:
                                                   model::PartitionSpec spec, PartitionDropOptions options,
                                                   async::Deadline deadline);
 
-// It is like Admin::alter_table(), but keeps the partitions that the new options expire, and returns them.
+// It is like Admin::alter_table(), but keeps the partitions and rows that the new options expire.
 async::Task<Result<std::optional<Replacement>>> alter_options(Connection& connection, model::TablePath path,
                                                               std::vector<PropertyChange> changes,
                                                               async::Deadline deadline);

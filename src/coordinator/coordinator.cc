@@ -404,9 +404,9 @@ Task<Status> Coordinator::decide_and_commit(Pending& pending) {
 }
 
 Task<Status> Coordinator::commit_plan(Plan& made, const Event& event) {
-  STROM_CO_TRY(co_await (made.removes_in_steps
-                             ? remove_in_steps(std::move(made.writes))
-                             : commit(std::move(made.writes), made.in_parts, made.preparations)));
+  STROM_CO_TRY(co_await (made.removes_in_steps ? remove_in_steps(std::move(made.writes))
+                                               : commit(std::move(made.writes), made.in_parts,
+                                                        made.preparations, made.ends_at_once)));
   const auto* switched = std::get_if<SwitchTable>(&event);
   if (made.removals.empty() || !node_paths::parse_table(made.removals[0].path))
     co_return co_await remove_in_steps(std::move(made.removals));
@@ -445,15 +445,17 @@ Task<Status> Coordinator::remove_table_nodes(TablePath path, bool keeps_name) {
   co_return co_await remove_in_steps(std::move(tree));
 }
 
-Task<Status> Coordinator::commit(std::vector<Operation> writes, bool in_parts, size_t preparations) {
+Task<Status> Coordinator::commit(std::vector<Operation> writes, bool in_parts, size_t preparations,
+                                 bool ends_at_once) {
   std::vector<Operation> part;
   size_t bytes = 0;
   Status committed;
   bool began = false;
   for (Operation& write : writes) {
     const size_t more = write.path.size() + write.data.size();
-    if (in_parts && !part.empty() &&
-        (bytes + more > kMaxCommitBytes || &write == writes.data() + preparations)) {
+    const bool is_full =
+        bytes + more > kMaxCommitBytes && (!ends_at_once || &write < writes.data() + preparations);
+    if (in_parts && !part.empty() && (is_full || &write == writes.data() + preparations)) {
       committed = co_await commit_at_once(std::exchange(part, {}));
       if (!committed.ok()) break;
       began = true;

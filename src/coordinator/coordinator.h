@@ -139,8 +139,8 @@ class Coordinator {
   // A table that was created or altered gets its partitions at once.
   void queue_auto_partitions(const Event& event);
   async::Task<void> handle(std::shared_ptr<Pending> pending);
-  async::Task<Status> commit(std::vector<metastore::Operation> writes, bool in_parts,
-                             size_t preparations = 0);
+  async::Task<Status> commit(std::vector<metastore::Operation> writes, bool in_parts, size_t preparations = 0,
+                             bool ends_at_once = false);
   async::Task<Status> commit_plan(Plan& made, const Event& event);
   async::Task<Status> decide_and_commit(Pending& pending);
   async::Task<Status> complete_switch(TableId next, Pending& pending);

@@ -56,7 +56,8 @@ struct Plan {
   std::vector<metastore::Operation> writes;  // one commit; the shell adds the fence of the coordinator epoch
   bool in_parts = false;                     // or several, since each write leaves a valid state behind
   size_t preparations = 0;                   // With `in_parts`, a new commit begins after this many writes.
-  bool removes_in_steps = false;             // or several, only if one is too large: see commit_removals()
+  bool ends_at_once = false;      // The writes after the preparations are one commit, whatever their size.
+  bool removes_in_steps = false;  // or several, only if one is too large: see commit_removals()
   std::vector<metastore::Operation> removals;  // trees that the writes have made void; after them, in steps
   std::vector<Change> changes;                 // once the writes are durable
   std::vector<Send> sends;                     // after the changes, in this order to each server

@@ -41,6 +41,8 @@ class LakeAccess {
   // Precedes the drop of a table whose name is needed again. If its lake table records no owner, this moves
   // that to where an undrop or a purge finds it. The server moves only those with an owner.
   virtual Status move_unowned_aside(const model::TableInfo& table) = 0;
+  // Returns whether a retained snapshot shows that another engine has changed the rows of the lake table.
+  virtual Result<bool> has_foreign_changes(const model::TableInfo& table) = 0;
   // `snapshot` is the one that `record` names, or an earlier registered one. kLakeSnapshotNotExist.
   virtual Result<std::unique_ptr<LakeHistory>> open_history(const model::TableInfo& table,
                                                             const model::LakeRecord& record,

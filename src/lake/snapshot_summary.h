@@ -17,6 +17,10 @@ struct SnapshotSummary {
   std::optional<int64_t> records = std::nullopt;
   std::optional<TieringSnapshot> tiering = std::nullopt;  // set if a tiering service committed it
   std::string source_position = {};                       // kSourcePositionProperty, or empty
+
+  bool may_change_rows() const {
+    return operation != "replace" && operation != "compact" && operation != "analyze";
+  }
 };
 
 }  // namespace strom::lake

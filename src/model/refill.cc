@@ -87,6 +87,8 @@ std::string Refill::to_json() const {
   if (is_rebuilt) json["rebuilt"] = true;
   if (seal != 0) json["seal"] = seal;
   if (held_since) json["held_since"] = held_since->value;
+  if (held_ttl) json["held_ttl"] = held_ttl->count();
+  if (hides_expired) json["hides_expired"] = true;
   if (held_snapshot) json["held_snapshot"] = *held_snapshot;
   return dump_json(json);
 }
@@ -113,6 +115,8 @@ Result<Refill> Refill::parse_json(std::string_view json) {
   refill.is_abandoned = STROM_TRY(object.boolean_or("abandoned", false));
   refill.swapped = Timestamp(STROM_TRY(object.int64("swapped")));
   refill.held_since = STROM_TRY(optional_refill_number<Timestamp>(object, "held_since"));
+  refill.held_ttl = STROM_TRY(optional_refill_number<Millis>(object, "held_ttl"));
+  refill.hides_expired = STROM_TRY(object.boolean_or("hides_expired", false));
   refill.held_snapshot = STROM_TRY(object.optional_int64("held_snapshot"));
   refill.is_rebuilt = STROM_TRY(object.boolean_or("rebuilt", false));
   refill.seal = STROM_TRY(object.optional_int64("seal")).value_or(0);

@@ -5,12 +5,14 @@
 //     done --decision--> decided --cut--> copying --fsync--> filled --lake commit--> done
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/clock.h"
 #include "model/partition.h"
 #include "model/properties.h"
 #include "model/source_position.h"
@@ -80,6 +82,9 @@ struct Refill {
   Timestamp swapped = kNoTimestamp;      // when any refill of the table has last replaced partitions
   std::optional<Timestamp> held_since = std::nullopt;   // An undo needs the records from this time on,
   std::optional<int64_t> held_snapshot = std::nullopt;  // and the lake's snapshots from this one on.
+  // These two are for an ALTER that has shortened the TTL, and need no refill.
+  std::optional<Millis> held_ttl = std::nullopt;  // An undo needs the records up to this age; 0 is unlimited.
+  bool hides_expired = false;  // Readers skip expired segments. It stays, since retention takes a while.
   // These two are for a rebuild of the table (rebuild.h), and need no refill.
   bool is_rebuilt = false;  // Neither records nor partitions expire.
   int64_t seal = 0;  // Unless it is 0, leaders refuse all writes. It is new for each attempt to switch.
@@ -104,8 +109,10 @@ struct Refill {
            (has_primary_key || step == Step::kDecided);
   }
   // Retention deletes no segment that has a record from this time on.
-  Timestamp retained_since() const {
-    return is_active() || is_rebuilt ? Timestamp(INT64_MIN) : held_since.value_or(Timestamp(INT64_MAX));
+  Timestamp retained_since(Timestamp now) const {
+    if (is_active() || is_rebuilt || held_ttl == Millis(0)) return Timestamp(INT64_MIN);
+    const Timestamp since = held_since.value_or(Timestamp(INT64_MAX));
+    return held_ttl ? std::min(since, now - held_ttl->count()) : since;
   }
 
   bool is_used() const { return *this != Refill(); }

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "base/parse_integer.h"
 #include "model/json.h"
 #include "model/node_paths.h"
 
@@ -23,6 +24,12 @@ Status parse_refill_members(const JsonObject& object, Replacement& record) {
   record.filled = Timestamp(STROM_TRY(object.int64("filled_time")));
   if (const auto since = STROM_TRY(object.optional_int64("held_since")))
     record.held_since = Timestamp(*since);
+  for (const std::string& id : STROM_TRY(object.texts_or_none("expired"))) {
+    const auto number = parse_integer<int64_t>(id);
+    if (!number)
+      return make_error(ErrorCode::kUnknownServerError, "a replacement has an invalid partition ID");
+    record.expired.emplace_back(*number);
+  }
   return {};
 }
 
@@ -61,6 +68,7 @@ std::string Replacement::to_json() const {
   if (undoes) json["undoes"] = undoes->value;
   if (!obstacle.empty()) json["obstacle"] = obstacle;
   if (is_undone) json["undone"] = true;
+  if (held_ttl) json["held_ttl"] = held_ttl->count();
   if (!is_refill()) return dump_json(json);
   json["count"] = count;
   json["scope"] = parse_json_object(scope_json(scope), ErrorCode::kUnknownServerError).value();
@@ -68,6 +76,7 @@ std::string Replacement::to_json() const {
   json["losses"] = losses;
   json["filled_time"] = filled.value;
   if (held_since) json["held_since"] = held_since->value;
+  for (const PartitionId partition : expired) json["expired"].push_back(std::to_string(partition.value));
   return dump_json(json);
 }
 
@@ -94,6 +103,7 @@ Result<Replacement> Replacement::parse_json(std::string_view json) {
   record.added = STROM_TRY(object.texts("added_partitions"));
   record.old_options = STROM_TRY(object.properties("old_options"));
   record.new_options = STROM_TRY(object.texts("new_options"));
+  if (const auto ttl = STROM_TRY(object.optional_int64("held_ttl"))) record.held_ttl = Millis(*ttl);
   record.rows = STROM_TRY(object.int64("rows"));
   record.local_bytes = STROM_TRY(object.int64("local_bytes"));
   record.incomplete = STROM_TRY(object.boolean_or("incomplete", false));

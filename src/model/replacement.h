@@ -33,7 +33,8 @@ struct Replacement {
   std::vector<std::string> added = {};  // An undo drops the partitions with these names.
   Properties old_options = {};          // An undo sets these table options, and resets `new_options`.
   std::vector<std::string> new_options = {};
-  int64_t rows = -1;  // that left the servers; negative if unknown
+  std::optional<Millis> held_ttl = std::nullopt;  // Refill::held_ttl
+  int64_t rows = -1;                              // that left the servers; negative if unknown
   int64_t local_bytes = -1;
   bool incomplete = false;  // An undo may lack acknowledged rows.
   // It says why a lake would no longer match the kept partitions, and is empty while it would.
@@ -50,6 +51,7 @@ struct Replacement {
   int64_t losses = 0;               // It changes whenever a bucket of the table accepts a loss.
   Timestamp filled = kNoTimestamp;  // It is set once the buckets have the new rows.
   std::optional<Timestamp> held_since = std::nullopt;  // The cut needs the records from this time on.
+  std::vector<PartitionId> expired = {};               // These partitions of the cut have expired since.
 
   bool is_refill() const { return kind == Kind::kOverwrite || kind == Kind::kTruncate; }
   bool changes_options() const { return !old_options.empty() || !new_options.empty(); }

@@ -88,8 +88,8 @@ template <class To>
 Status read_duration(std::string_view key, const std::string& value, To& to) {
   Result<Millis> parsed = parse_duration(value);
   if (!parsed.ok())
-    return make_error(ErrorCode::kInvalidConfig, "Invalid value for config '{}': {}", key,
-                      parsed.error().message);
+    return make_error(ErrorCode::kInvalidConfig, "Invalid value for config '{}': {}{}", key,
+                      parsed.error().message, key == kLogTtlKey ? "; 0ms keeps all rows" : "");
   to = *parsed;
   return {};
 }

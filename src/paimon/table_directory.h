@@ -23,7 +23,7 @@ const DataFiles& files_in(const LiveFiles& files, const BucketKey& bucket);
 class TableDirectory {
  public:
   // `schemas` is relative to the root.
-  TableDirectory(lake::Store& store, std::string root, std::string schemas = "schema")
+  TableDirectory(lake::Store& store, std::string root, const std::string& schemas = "schema")
       : store_(store), root_(std::move(root)), schemas_path_(path(schemas)) {}
 
   lake::Store& store() const { return store_; }

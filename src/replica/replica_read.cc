@@ -5,6 +5,7 @@
 #include "kafka/stored_batch.h"
 #include "replica/read_conversion.h"
 #include "replica/replica.h"
+#include "replica/visible_start.h"
 #include "rpc/yield.h"
 
 namespace strom::replica {
@@ -28,7 +29,7 @@ Status check_projection(const model::TableBucket& bucket, model::LogFormat forma
 
 bool hides_truncated(const model::TableInfo& table, const FetchSpec& spec) {
   return !table.is_topic() &&
-         !(spec.reads_kept && table.refill.retained_since() < model::Timestamp(INT64_MAX));
+         !(spec.reads_kept && table.refill.retained_since(model::Timestamp(0)) < model::Timestamp(INT64_MAX));
 }
 
 }  // namespace
@@ -73,7 +74,7 @@ Task<Result<FetchAnswer>> Replica::fetch(FetchSpec spec) {
   Offset start = log_->start_offset();
   if (spec.from < start) start = STROM_CO_TRY(co_await tiers_.start());
   // A segment with truncated rows stays for as long as its later rows do.
-  if (hides_truncated(*table_, spec)) start = std::max(start, deleted_before_);
+  if (hides_truncated(*table_, spec)) start = std::max(start, visible_start(*this, deleted_before_));
   // A consumer that has left the source early waits for the mirror. An error would reset its position.
   const bool awaits_mirror = mirror_.number() != 0 && table_->is_topic();
   if (spec.from < start || (spec.from > log_->end_offset() && !awaits_mirror)) {
@@ -167,7 +168,7 @@ Task<Result<Offset>> Replica::offset_at(model::Timestamp timestamp, model::Times
   auto found = co_await tiers_.offset_for_timestamp(timestamp);
   if (!found.ok()) co_return std::move(found).error();
   const Offset end = readable_end();
-  co_return std::min(std::max(found->value_or(end), deleted_before_), end);
+  co_return std::min(std::max(found->value_or(end), visible_start(*this, deleted_before_)), end);
 }
 
 Task<Result<rpc::Payload>> Replica::last_records(int64_t limit, size_t max_bytes) {
@@ -179,7 +180,7 @@ Task<Result<rpc::Payload>> Replica::last_records(int64_t limit, size_t max_bytes
   }
   if (table_->is_topic()) co_return co_await last_topic_records(limit, max_bytes);
   const Offset end = high_watermark_;
-  Offset from = std::max(end - limit, deleted_before_);
+  Offset from = std::max(end - limit, visible_start(*this, deleted_before_));
   if (from < log_->start_offset()) from = std::max(from, STROM_CO_TRY(co_await tiers_.start()));
   const ReadSchema target{.id = table_->schema_id, .format = table_->options.log_format};
   ReadConversion conversion(*schemas_, target, loop_, pool());

@@ -4,6 +4,7 @@
 #include "base/logging.h"
 #include "replica/replica.h"
 #include "replica/standby.h"
+#include "replica/visible_start.h"
 
 namespace strom::replica {
 
@@ -22,7 +23,7 @@ remote::Retention Replica::retention(model::Timestamp now) const {
                               .tiered = tiers_.uploads(),
                               .released = deleted_before_,
                               .base_end = tiers_.base_end(),
-                              .held_since = table_->refill.retained_since()};
+                              .held_since = table_->refill.retained_since(now)};
   Offset excess(0);
   const auto* copy = tiers_.last_remote() != nullptr ? &tiers_.last_remote()->manifest : nullptr;
   if (options.topic.deletes && options.topic.retention_bytes >= 0)
@@ -51,7 +52,7 @@ Task<Result<Offset>> Replica::readable_start() {
   const Offset stored = STROM_CO_TRY(co_await tiers_.start());
   // The lake has the truncated rows of a log table, but may still need the deleted records of a topic.
   if (table_->options.lake_enabled && table_->is_topic()) co_return stored;
-  co_return std::max(stored, std::min(deleted_before_, log_->end_offset()));
+  co_return std::max(stored, std::min(visible_start(*this, deleted_before_), log_->end_offset()));
 }
 
 void Replica::apply_topic_options() {

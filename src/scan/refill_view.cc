@@ -65,8 +65,7 @@ bool skips_refilled_buckets(const ScanRequest& request) {
 
 bool has_replaced_rows(const model::TableInfo& table, const model::LakeRecord& snapshot) {
   const Refill& refill = table.refill;
-  return refill.is_active() && refill.lake != Refill::LakeStep::kChanges &&
-         snapshot.node.refilled < refill.count;
+  return refill.is_active() && snapshot.node.refilled < refill.count;
 }
 
 Error refilled_since(const ScanParts& parts) {
@@ -86,11 +85,6 @@ Status check_time_is_outside_refills(const ScanParts& parts) {
                       "the rows of {} were being replaced at that time; choose one before {} or from {} on",
                       request.table.path, text::timestamp_text({from.value, 0}, "Z"),
                       text::timestamp_text({to.value, 0}, "Z"));
-  }
-  if (time < request.table.refill.swapped && parts.source().warn) {
-    parts.source().warn(fmt::format(
-        "partitions of {} have been overwritten since that time, and the result lacks their earlier rows",
-        request.table.path));
   }
   return {};
 }

@@ -337,7 +337,10 @@ Part ScanParts::state(const tier::SourceBucket& bucket, Offset* end) const {
 
 Result<BatchStream> ScanParts::found_rows(FoundRows found, const std::vector<tier::SourceBucket>& buckets,
                                           bool is_only_read) const {
-  if (!is_only_read) STROM_TRY(check_stores_not_refilled(*this, buckets));
+  // A refill changes each key once, unless it is an undo or deletes the key first.
+  if (!is_only_read || request_.table.refill.count > 0 ||
+      request_.table.options.changelog_image == model::ChangelogImage::kWal)
+    STROM_TRY(check_stores_not_refilled(*this, buckets));
   if (request_.cut != nullptr && !is_only_read)
     return projected(STROM_TRY(rewind_found_rows(*this, buckets, std::move(found))), -1);
   std::vector<Batch> batches;

@@ -34,6 +34,19 @@ constexpr Millis kOrphanInterval = std::chrono::days(1);
 constexpr size_t kOpenTableBytes = size_t{32} << 10;
 constexpr size_t kOpenColumnBytes = size_t{4} << 10;
 
+// Other engines may have committed between the snapshot of a refill's cut and the refill's own commit.
+Result<int64_t> last_before_refill(columnar::LakeTable& lake, int64_t cut) {
+  std::optional<int64_t> newest;
+  bool has_found_cut = false;
+  STROM_TRY(lake.visit_history([&](const lake::SnapshotSummary& snapshot) {
+    if (!newest) newest = snapshot.id;
+    has_found_cut = snapshot.id == cut;
+    if (!has_found_cut && snapshot.tiering && snapshot.may_change_rows()) newest.reset();
+    return !has_found_cut;
+  }));
+  return has_found_cut ? *newest : cut;
+}
+
 // A key that was lost or has expired returns as an insert, and so do those that a gap or a late row brings.
 bool follows_whole_changelog(const model::TableInfo& table, const model::LakeRecord& record,
                              const std::vector<BucketPlan>& plans) {
@@ -364,7 +377,7 @@ Result<lake::Written> LakeTiering::rewrite(const model::LakeRecord& record, cons
       reader_.buckets([&](const std::string& name) { return scope.covers(table_.partition_keys, name); }));
   std::vector<columnar::Split> old;
   if (order.undone.snapshot) {
-    auto planned = lake_->plan_verified(*order.undone.snapshot);
+    auto planned = lake_->plan_verified(STROM_TRY(last_before_refill(*lake_, *order.undone.snapshot)));
     if (planned.code() == ErrorCode::kLakeSnapshotNotExist)
       return in_context(planned.error(), "{}", model::kUndoneSnapshotIsGone);
     old = STROM_TRY(std::move(planned));
@@ -392,13 +405,17 @@ Task<Result<lake::Written>> LakeTiering::refill(model::LakeRecord record, lake::
     idle_at_.reset();
     STROM_TRY(claim(record.owner));
     lake::Written written;
-    if (order.refill.lake == model::Refill::LakeStep::kChanges) {
+    // Another engine's commit removes the mark, and the changelog has no delete for its rows.
+    if (order.refill.lake == model::Refill::LakeStep::kChanges && lake_->changelog() == record.owner) {
       const std::vector<BucketPlan> plans = STROM_TRY(plan(STROM_TRY(reader_.buckets()), record.offsets));
       transaction_ = STROM_TRY(lake_->begin());
       if (follows_whole_changelog(table_, record, plans)) transaction_->set_changelog(record.owner);
       written = STROM_TRY(copy(record, plans, Pace::kWhole));
     } else {
       written = STROM_TRY(rewrite(record, order));
+      // The coordinator knows by the count that this has not followed the changelog.
+      if (order.refill.lake == model::Refill::LakeStep::kChanges)
+        written.removed_rows = std::max<int64_t>(written.removed_rows, 1);
     }
     return written.more ? Result<lake::Written>(unfinished_commit()) : written;
   });

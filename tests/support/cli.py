@@ -32,6 +32,13 @@ def write(target, command, table, rows):
     strom(target, command, table, "--format", "json", stdin="".join(json.dumps(row) + "\n" for row in rows))
 
 
+def expire_rows(target, table):
+    """Sets the shortest TTL, and gives up the rows that are kept for its undo."""
+    strom(target, "table", "alter", table, "--set", "table.log.ttl=1ms")
+    if json.loads(strom(target, "table", "undo", table, "--list", "--output", "json")):
+        strom(target, "table", "purge", table)
+
+
 def scan(target, table, *arguments):
     """Returns a table's rows as dictionaries."""
     lines = strom(target, "scan", table, "--output", "json", *arguments).split("\n")  # splitlines() also splits at U+0085

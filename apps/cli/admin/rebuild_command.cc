@@ -120,7 +120,9 @@ class TableRebuild {
                     report.error().message, table_.path);
     }
     fmt::print(stderr, "rebuilt table {}\n", table_.path);
-    if (report->record) fmt::print(stderr, "{}\n", admin::replacement_notice(*report->record));
+    fmt::print(stderr, "{}\n",
+               report->record ? admin::replacement_notice(*report->record)
+                              : "the earlier table is not kept, so this cannot be undone");
     return {};
   }
 
@@ -128,7 +130,7 @@ class TableRebuild {
     PipelineWait limited(session_, {kRebuildFailsFor, std::nullopt});
     text::Progress progress("copied");
     while (true) {
-      const Result<client::RefillReport> report = session_.run(
+      Result<client::RefillReport> report = session_.run(
           [&](Deadline until) { return client::advance_rebuild(session_.connection(), table_, id, until); });
       if (report.ok() && report->step == client::RefillReport::Step::kDone) return report;
       Result<model::PipelineStatus> now = status();

@@ -141,7 +141,9 @@ export function DropPartitionForm({ table, name, onClose }: TableFormProps & { n
   return (
     <ActionForm title={`Drop the partition ${name}`} verb="Drop" confirm={name} run={run} onClose={onClose}>
       <p>{`This ${purge ? "permanently deletes" : "removes"} the partition and its rows from ${tableName(table)}.`}</p>
-      {!purge && <p>The Undo tab brings it back for strom.drop.keep-time, which is one day by default.</p>}
+      {!purge && (
+        <p>The Undo tab brings it back for strom.drop.keep-time, unless the table is a mirror or has a historical partition.</p>
+      )}
       {table.lake_format && <Check label="Also remove its tiered rows from the lake" checked={purge} onChange={setPurge} />}
     </ActionForm>
   );

@@ -26,7 +26,8 @@ export function undoEffects({ kind, scope, time, removed_partitions: removed, ad
     ];
   }
   return [
-    kind === "alter" && "The undo restores the options that this change replaced. Partitions that they expire are dropped.",
+    kind === "alter" &&
+      "The undo restores the options that this change replaced, and the rows that it expired. Partitions that they expire are dropped.",
     removed.length > 0 && `The undo brings back ${partitions(removed)}, with rows and offsets.`,
     removed.length > 0 && "A partition that has been created again since is dropped, with every row written to it.",
     added.length > 0 && `The undo drops ${partitions(added)}, including later writes.`,

@@ -28,7 +28,15 @@ bool may_have_transactions(const State& state, const TableState& table) {
 }
 
 // An empty entry is none, so its other nodes can go in several steps.
-void forget_entry(TableId id, Plan& plan) {
+void forget_entry(const State& state, const model::DroppedTable& entry, Plan& plan) {
+  const TableId id = entry.id;
+  // A purge must still find the tables that this one has replaced.
+  for (const DroppedState* earlier : dropped_named(state, entry.path)) {
+    if (!entry.replaced || !earlier->entry.replaced || earlier->entry.replaced->successor != id) continue;
+    DroppedState linked = *earlier;
+    linked.entry.replaced->successor = entry.replaced->successor;
+    put_entry(std::move(linked), plan);
+  }
   plan.writes.push_back(Operation::put(node_paths::dropped_entry(id), {}));
   plan.removals.push_back(Operation::remove_tree(node_paths::dropped_entry(id)));
   plan.changes.emplace_back(EraseDropped{id});
@@ -48,7 +56,7 @@ void expire_entry(const State& state, const Settings& settings, DroppedState dro
   add_snapshots_to_garbage(settings, table, nullptr, plan);
   if (table.lake && table.is_partitioned())
     plan.writes.push_back(Operation::remove_tree(node_paths::table_assignment(id)));
-  if (!dropped.entry.has_lake) return forget_entry(id, plan);
+  if (!dropped.entry.has_lake) return forget_entry(state, dropped.entry, plan);
   dropped.entry.expired = true;
   dropped.is_lost = false;
   table.buckets.clear();
@@ -194,7 +202,7 @@ Plan plan_change_dropped(const State& state, const Settings& settings, const Cha
     next.entry.protected_until = event.until;
     put_entry(std::move(next), plan);
   } else if (event.kind == kForget) {
-    if (entry.expired) forget_entry(event.table, plan);
+    if (entry.expired) forget_entry(state, entry, plan);
   } else if (event.kind == kDeleteData) {
     DroppedState purged = found->second;
     if (entry.replaced) purged.entry.expires = purged.entry.protected_until = std::min(now, entry.expires);

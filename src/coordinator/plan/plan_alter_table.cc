@@ -179,12 +179,12 @@ Result<Plan> alter_properties(const State& state, const Settings& settings, cons
     STROM_TRY(plan_resize(state, settings, altered, now, plan));
   auto ddl = STROM_TRY(required_lake_ddl(table.path, &previous, descriptor));
   if (ddl && ddl != event.applied && !only_serves_pipeline(event)) return Plan{.answer = *std::move(ddl)};
+  if (event.keep) keep_old_retention(state, table, altered, *event.keep, now, plan);
   plan.writes.push_back(
       Operation::set(model::node_paths::table(table.path), to_buffer(altered.registration.to_json())));
   tell_table(state, altered, plan);
   plan.changes.push_back(PutTable{altered});
   reassign_standbys(state, altered, plan);
-  if (event.keep) keep_old_retention(state, table, altered, *event.keep, now, plan);
   return plan;
 }
 

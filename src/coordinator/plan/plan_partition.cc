@@ -191,6 +191,7 @@ Plan plan_drop_partition(const State& state, const Settings& settings, const Dro
     put_replacement(state, *std::move(keeper), plan);
     return plan;
   }
+  if (event.expiry) note_expiry(state, (*table)->id(), id, plan);
   begin_deletion(state, (*table)->id(), id, partition.buckets, plan);
   add_snapshots_to_garbage(settings, **table, &partition, plan);
   return plan;

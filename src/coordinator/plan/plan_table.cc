@@ -74,7 +74,7 @@ Result<TablePath> created_path(const State& state, const CreateTable& event) {
     if (const std::string reason = why_no_refill(*table); !reason.empty())
       return make_error(ErrorCode::kInvalidTable, "table {} cannot be rebuilt, because {}", event.path,
                         reason);
-    if (table->registration.refill.is_active() || awaits_lake_name(*table))
+    if (table->registration.refill.is_active() || (is_lake_table(*table) && awaits_lake_name(*table)))
       return make_error(ErrorCode::kRequestTimeOut, "the servers are still replacing the rows of {}; retry",
                         event.path);
   }

@@ -33,11 +33,17 @@ void keep_partition(const State& state, const TableState& table, const Partition
                     ReplacementState& keeper, Timestamp now, Plan& plan);
 ReplacementState new_replacement(const State& state, const TableState& table, model::Replacement::Kind kind,
                                  const KeepReplaced& keep);
-// Has the record restore the auto-partitioning options in which `after` differs from `before`.
+// Has the record restore the auto-partitioning options in which `after` differs from `before`, and the TTL
+// if it holds back retention.
 void note_changed_options(const model::Properties& before, const model::Properties& after,
                           model::Replacement& record);
-// Adds to `plan` a record for the partitions that `altered` expires, if there are any.
-void keep_old_retention(const State& state, const TableState& table, const TableState& altered,
+// Returns whether rows of which the log has the only copy expire earlier once the table has these properties.
+bool shortens_log_ttl(const TableState& table, const model::Properties& next, bool enforces_ttl);
+// Returns why no record keeps the rows that an ALTER expires, or an empty string.
+std::string why_expired_rows_are_not_kept(const TableState& table);
+// Adds to `plan` a record for the partitions and rows that `altered` expires, if there may be any, and has
+// `altered` hold back the retention of those rows.
+void keep_old_retention(const State& state, const TableState& table, TableState& altered,
                         const KeepReplaced& keep, Timestamp now, Plan& plan);
 // Adds to `plan` that no later replacement gets this ID.
 void reserve_replacement_id(const State& state, ReplacementId id, Plan& plan);
@@ -50,6 +56,8 @@ void note_reused_names(const State& state, TableId table, const std::set<std::st
 void note_replaced_scope(const State& state, const TableState& table, const model::RefillScope& scope,
                          Plan& plan);
 void note_lake_repair(const State& state, TableId table, Plan& plan);
+// The undo of an earlier refill does without the partition, which is not kept.
+void note_expiry(const State& state, TableId table, PartitionId partition, Plan& plan);
 
 // --- plan_release.cc
 Plan plan_release_replacements(const State& state, const Settings& settings,

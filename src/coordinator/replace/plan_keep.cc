@@ -7,6 +7,7 @@
 #include "coordinator/dropped/plan.h"
 #include "coordinator/lake/historical.h"
 #include "coordinator/replace/plan.h"
+#include "coordinator/replace/refill.h"
 #include "coordinator/wal/rules.h"
 #include "model/mirror.h"
 #include "model/node_paths.h"
@@ -128,26 +129,52 @@ void keep_partition(const State& state, const TableState& table, const Partition
 
 void note_changed_options(const model::Properties& before, const model::Properties& after,
                           Replacement& record) {
+  const auto is_restored = [&](std::string_view key) {
+    return is_auto_partition_option(key) || (record.held_ttl && key == model::kLogTtlKey);
+  };
   for (const auto& [key, value] : before) {
     const std::string* next = after.find(key);
-    if (is_auto_partition_option(key) && (next == nullptr || *next != value))
-      record.old_options.set(key, value);
+    if (is_restored(key) && (next == nullptr || *next != value)) record.old_options.set(key, value);
   }
   for (const auto& [key, value] : after) {
-    if (is_auto_partition_option(key) && !before.contains(key)) record.new_options.push_back(key);
+    if (is_restored(key) && !before.contains(key)) record.new_options.push_back(key);
   }
 }
 
-void keep_old_retention(const State& state, const TableState& table, const TableState& altered,
+bool shortens_log_ttl(const TableState& table, const model::Properties& next, bool enforces_ttl) {
+  const model::TableInfo now = table_info(table);
+  const auto options = model::TableOptions::parse(next);
+  if (!options.ok() || now.has_primary_key() || options->lake_enabled || options->log_ttl == Millis(0) ||
+      table.path.database == model::kSystemDatabase)
+    return false;
+  return now.options.log_ttl == Millis(0) || options->log_ttl < now.options.log_ttl ||
+         (enforces_ttl && now.keeps_overdue_records());
+}
+
+std::string why_expired_rows_are_not_kept(const TableState& table) {
+  return table_info(table).is_topic() ? "the table is a topic" : why_partitions_are_not_kept(table);
+}
+
+void keep_old_retention(const State& state, const TableState& table, TableState& altered,
                         const KeepReplaced& keep, Timestamp now, Plan& plan) {
   const model::Properties& next = altered.registration.properties;
-  if (!why_partitions_are_not_kept(table).empty() || newly_expired_partitions(table, next, now).empty())
+  const bool expires_rows = shortens_log_ttl(table, next, altered.registration.enforces_ttl);
+  if (!why_expired_rows_are_not_kept(table).empty() ||
+      (!expires_rows && newly_expired_partitions(table, next, now).empty()))
     return;
   ReplacementState replacement = new_replacement(state, table, Replacement::Kind::kAlter, keep);
-  note_changed_options(table.registration.properties, next, replacement.record);
-  STROM_CHECK(replacement.record.changes_options(), "partitions of {} expire without a new option",
-              table.path);
+  Replacement& record = replacement.record;
+  model::Properties before = table.registration.properties;
+  if (expires_rows) {
+    const model::TableInfo old = table_info(table);
+    // A table that has opted in to timely expiry can keep its overdue rows only without a TTL.
+    if (old.keeps_overdue_records()) before.set(model::kLogTtlKey, "0ms");
+    record.held_ttl = old.keeps_overdue_records() ? Millis(0) : old.options.log_ttl;
+  }
+  note_changed_options(before, next, record);
+  STROM_CHECK(record.changes_options(), "rows of {} expire without a new option", table.path);
   put_replacement(state, std::move(replacement), plan);
+  altered.registration.refill = with_holds(state, table.id(), altered.registration.refill, plan);
 }
 
 void note_reused_names(const State& state, TableId table, const std::set<std::string>& names,
@@ -176,6 +203,15 @@ void note_replaced_scope(const State& state, const TableState& table, const mode
   };
   note_lake_conflict(state, table.id(), "its partition has been overwritten in the lake since", affects,
                      plan);
+}
+
+void note_expiry(const State& state, TableId table, PartitionId partition, Plan& plan) {
+  for (const auto& [id, replacement] : state.replacements) {
+    if (!replacement.cut || !replacement.cut->buckets.contains({table, partition, BucketId(0)})) continue;
+    ReplacementState marked = replacement;
+    marked.record.expired.push_back(partition);
+    put_replacement(state, std::move(marked), plan);
+  }
 }
 
 void note_lake_repair(const State& state, TableId table, Plan& plan) {

@@ -219,9 +219,12 @@ Refill next_refill(const State& state, const TableState& table, const model::Ref
                 .cancels = last.is_active(),
                 .first_new_partition = PartitionId(state.next_partition_id),
                 .swapped = last.swapped,
+                .hides_expired = last.hides_expired,
                 .periods = last.periods};
   if (undone != nullptr) record.undoes = refill.undoes = undone->id;
-  if (is_lake_table(table)) refill.lake = undone != nullptr && undone->lake != kChanges ? kRestore : kRewrite;
+  // Only its lake commit shows whether the changelog of the undone refill accounts for all rows.
+  if (is_lake_table(table))
+    refill.lake = undone != nullptr && (undone->lake != kChanges || last.is_active()) ? kRestore : kRewrite;
   // An undo reverses the changelog, so a write between its batches would be lost or leave a gap.
   refill.is_exclusive =
       table.schema.has_primary_key() && !scope.swaps_partitions &&
@@ -256,6 +259,14 @@ Result<Plan> plan_decide_refill(const State& state, const Settings& settings, co
   refill.successor = event.successor;
   refill.successor_records = event.successor_records;
   put_replacement(state, std::move(own), plan);
+  // No lake commit will show whether the changelog of the superseded refill accounts for all rows.
+  if (const auto last = state.replacements.find(table.registration.refill.id);
+      refill.cancels && last != state.replacements.end() &&
+      last->second.record.lake == Refill::LakeStep::kChanges) {
+    ReplacementState superseded = last->second;
+    superseded.record.lake = Refill::LakeStep::kRewrite;
+    put_replacement(state, std::move(superseded), plan);
+  }
   // The lake is about to lose the tiered rows of the partitions that earlier records keep.
   note_replaced_scope(state, table, event.scope, plan);
   store_refill(state, table, at_step(table, refill, Refill::Step::kDecided, now), plan);

@@ -113,6 +113,10 @@ class RefillStep {
       own_->record.lake_conflict = "the lake was disabled before its commit";
     if (own_ && own_->cut && !own_->cut->snapshot && table_.lake && table_.lake->lake_only_since > 0)
       own_->record.lake_conflict = "the lake had rows from before its first tiering round";
+    // The worker has not trusted the changelog, so an undo must not either.
+    if (own_ && refill_.lake == Refill::LakeStep::kChanges && table_.lake &&
+        table_.lake->removed_rows(-refill_.count))
+      own_->record.lake = Refill::LakeStep::kRewrite;
     if (own_ && own_->record.rows >= 0 && !table_.schema.has_primary_key() && table_.lake)
       own_->record.rows += table_.lake->removed_rows(-refill_.count).value_or(0);
     store(at_step(table_, refill_, Refill::Step::kDone, now_));
@@ -165,6 +169,7 @@ Refill with_holds(const State& state, TableId table, Refill refill, const Plan& 
     if (const auto* erased = std::get_if<EraseReplacement>(&change)) records.erase(erased->id);
   }
   refill.held_since.reset();
+  refill.held_ttl.reset();
   const TableState* found = state.find_table(table);
   const bool was_rebuilt =
       std::exchange(refill.is_rebuilt, found != nullptr && rebuild_successor(state, found->path) != nullptr);
@@ -174,6 +179,10 @@ Refill with_holds(const State& state, TableId table, Refill refill, const Plan& 
   int64_t earliest = INT64_MAX;
   for (const auto& [id, replacement] : records) {
     const model::Replacement& record = replacement->record;
+    if (record.held_ttl && refill.held_ttl != Millis(0) &&
+        (record.held_ttl == Millis(0) || record.held_ttl > refill.held_ttl))
+      refill.held_ttl = record.held_ttl;
+    refill.hides_expired = refill.hides_expired || record.held_ttl;
     if (record.held_since)
       refill.held_since = std::min(*record.held_since, refill.held_since.value_or(*record.held_since));
     if (!replacement->cut || !replacement->cut->snapshot || record.count > earliest) continue;

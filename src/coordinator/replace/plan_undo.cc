@@ -1,6 +1,7 @@
 // An undo is another replacement: it restores the table's options, reattaches the kept partitions, and keeps
 // those that they displace.
 #include <algorithm>
+#include <span>
 
 #include "base/contains.h"
 #include "coordinator/auto_partition.h"
@@ -16,6 +17,9 @@ using metastore::Operation;
 namespace node_paths = model::node_paths;
 
 namespace {
+
+constexpr size_t kMaxExchangeBytes = 960 << 10;  // ZooKeeper takes a megabyte.
+constexpr size_t kBytesPerOperation = 64;
 
 // The kept partitions come back as a dropped table does that has only them.
 DroppedState as_dropped_table(const State& state, const TableState& table,
@@ -70,10 +74,10 @@ std::string why_cut_is_unusable(const State& state, const TableState& table,
   if (is_lake_table(table) != had_lake || (!had_lake && table.lake && table.lake->commit_time > record.time))
     return had_lake ? "the table's lake is disabled" : "the table's lake has been enabled since";
   if (record.scope.swaps_partitions || !replacement.cut) return "";
-  // An expired partition would have gone by now in any case.
-  const bool may_expire = !had_lake && table_info(table).is_auto_partitioned();
   for (const auto& [name, bucket] : replacement.cut->buckets) {
-    if (!may_expire && !state.find_bucket(name))
+    // An expired partition would have gone by now in any case.
+    const bool has_expired = !had_lake && name.partition && contains(record.expired, *name.partition);
+    if (!has_expired && !state.find_bucket(name))
       return "one of its partitions has been dropped or overwritten since";
   }
   return losses_in(state, *replacement.cut) == record.losses ? "" : "a bucket has accepted a loss since";
@@ -85,6 +89,8 @@ ReplacementState keep_displaced(const State& state, const TableState& table, con
   ReplacementState keeper = new_replacement(state, table, undone.record.kind, undo.keep);
   model::Replacement& record = keeper.record;
   record.undoes = undone.record.id;
+  // The undo can shorten the TTL too, so the table's hold on retention stays as it is.
+  record.held_ttl = undone.record.held_ttl;
   const model::Properties& options = table.registration.properties;
   note_changed_options(options, undone.record.restored(options), record);
   // Under its options, the reattached partitions expire again.
@@ -97,6 +103,21 @@ ReplacementState keep_displaced(const State& state, const TableState& table, con
       record.lake_conflict = kNameWasReused;
   }
   return keeper;
+}
+
+// The undone record counts as spent from this commit on, so nothing could finish half an exchange (REP-2).
+Result<Plan> in_one_commit(const TableState& table, Plan plan) {
+  size_t bytes = 0;
+  for (const Operation& write : std::span(plan.writes).subspan(plan.preparations))
+    bytes += write.path.size() + write.data.size() + kBytesPerOperation;
+  if (bytes > kMaxExchangeBytes) {
+    return make_error(ErrorCode::kInvalidTable,
+                      "the undo of {} needs {} bytes of metadata for its partitions, but the limit is {}; "
+                      "drop the partitions that were created since, or restore a backup",
+                      table.path, bytes, kMaxExchangeBytes);
+  }
+  plan.ends_at_once = true;
+  return plan;
 }
 
 }  // namespace
@@ -179,9 +200,9 @@ Result<Plan> plan_undo(const State& state, const Settings& settings, const Table
   Announcement news;
   for (const auto& [name, partition] : attached.partitions)
     store_buckets(state, attached, &partition, news, plan);
+  ReplacementState keeper = keep_displaced(state, table, undone, undo, now, plan);
   plan.preparations = plan.writes.size();
 
-  ReplacementState keeper = keep_displaced(state, table, undone, undo, now, plan);
   const auto displaced = keeper.partitions;
   const bool refills = undone.record.is_refill();
   const auto refill = refills ? next_refill(state, table, undone.record.scope, &undone.record, keeper.record)
@@ -221,7 +242,7 @@ Result<Plan> plan_undo(const State& state, const Settings& settings, const Table
     }
   });
   announce(state, std::move(news), plan);
-  if (refills) return plan;
+  if (refills) return in_one_commit(table, std::move(plan));
   // An empty record is none, so its other nodes can go in several steps.
   plan.writes.push_back(Operation::put(node_paths::replacement(undo.id), {}));
   plan.removals.push_back(Operation::remove_tree(node_paths::replacement(undo.id)));

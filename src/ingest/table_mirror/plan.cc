@@ -205,10 +205,18 @@ class SourceTablePlanner {
       plan_.add(blocking_finding("lake_history",
                                  "its lake is disabled, and may have rows that its servers lack",
                                  fmt::format("Set {}=true first.", model::kLakeEnabledKey)));
-    } else if (table_.has_primary_key() && STROM_CO_TRY(co_await has_rows_only_in_lake())) {
+    }
+    if (!table_.has_primary_key() || !table_.options.lake_enabled) co_return Status();
+    const auto look = [this] { return source_.worker().lake().has_foreign_changes(table_); };
+    if (STROM_CO_TRY(co_await has_rows_only_in_lake()) || STROM_CO_TRY(co_await source_.calls().run(look))) {
       plan_.add(blocking_finding("lake_history",
                                  "it has a primary key, and its lake may have rows that its servers lack",
                                  "Stop its writers, and copy it with CREATE OR REPLACE TABLE."));
+    } else {
+      plan_.add({.code = "lake_history",
+                 .message = "only the servers' rows are copied, without any changes that other engines have "
+                            "made in its lake table",
+                 .blocks = false});
     }
     co_return Status();
   }

@@ -1,8 +1,13 @@
 #include "scan/history/history_plan.h"
 
+#include <algorithm>
+#include <utility>
+
+#include "client/replacements.h"
 #include "scan/history/lake_alone.h"
 #include "scan/history/log_range.h"
 #include "scan/history/rows_as_of.h"
+#include "scan/history/selection.h"
 #include "scan/refill_view.h"
 
 namespace strom::scan {
@@ -14,6 +19,8 @@ using PositionKind = client::Position::Kind;
 // The years 1 to 9999, which keeps arithmetic on times from overflowing.
 constexpr int64_t kFirstTravelMs = -62'135'596'800'000;
 constexpr int64_t kLastTravelMs = 253'402'300'799'999;
+
+constexpr Millis kKeptPartitionsTimeout{3000};  // Time travel also works without a coordinator.
 
 bool reads_lake_alone(const ScanRequest& request) { return request.lake_only || request.lake_snapshot; }
 bool reads_records(const ScanRequest& request) {
@@ -45,6 +52,56 @@ std::string_view history_conflict(const ScanRequest& request, const Source& sour
   return {};
 }
 
+// A kept partition is closed, so no scan can read what it had at an earlier time.
+Status check_needs_no_kept_partition(const ScanParts& parts) {
+  const ScanRequest& request = parts.request();
+  const Source& source = parts.source();
+  if (!request.as_of_ms || request.changelog || !request.table.is_partitioned()) return {};
+  const auto warn = [&](const std::string& text) {
+    if (source.warn) source.warn(text);
+  };
+  const auto listed = source.ask([&](client::Admin&, async::Deadline) {
+    const auto until =
+        async::Deadline::after(source.connection.loop(), std::min(source.timeout, kKeptPartitionsTimeout));
+    return client::list_replacements(source.connection, request.table.path, until);
+  });
+  if (!listed.ok() && listed.code() != ErrorCode::kUnsupportedVersion)
+    warn(fmt::format(
+        "the result lacks any partition of {} that has been dropped since that time; failed to list them: {}",
+        request.table.path, listed.error().message));
+  if (!listed.ok()) return {};
+  const Selection selection(request);
+  const auto is_wanted = [&](const std::string& name) { return selection.wants_partition(name); };
+  for (const client::Replacement& kept : *listed) {
+    if (kept.time.value <= *request.as_of_ms) continue;
+    const auto name = std::ranges::find_if(kept.removed_partitions, is_wanted);
+    if (name == kept.removed_partitions.end()) continue;
+    if (kept.is_refill() || (!request.table.options.lake_enabled && kept.rows != 0)) {
+      return make_error(ErrorCode::kInvalidTimestamp,
+                        "partition {1} of {0} has been {2} since that time; exclude it with a condition, or "
+                        "see `strom table undo {0} --list`",
+                        request.table.path, *name, kept.is_refill() ? "overwritten" : "dropped");
+    }
+    // A drop leaves the lake alone, and tiers a primary-key partition first.
+    if (kept.rows != 0 && !request.table.has_primary_key())
+      warn(
+          fmt::format("partition {} of {} has been dropped since that time, and the result lacks any of its "
+                      "rows that were not tiered",
+                      *name, request.table.path));
+  }
+  const model::Refill& refill = request.table.refill;
+  const model::Timestamp time(*request.as_of_ms);
+  const auto made =
+      std::ranges::count_if(refill.periods, [&](const auto& period) { return period.first > time; });
+  const auto kept =
+      std::ranges::count_if(*listed, [&](const auto& one) { return one.is_refill() && one.time > time; });
+  if (time < refill.swapped && (kept < made || std::cmp_equal(made, model::kMaxRefillPeriods)))
+    warn(fmt::format(
+        "partitions of {} have been overwritten since that time, and no result has their earlier rows",
+        request.table.path));
+  return {};
+}
+
 }  // namespace
 
 bool reads_history(const ScanRequest& request) {
@@ -61,6 +118,7 @@ Result<std::shared_ptr<ScanPlan>> plan_history(const ScanParts& parts) {
     return make_error(ErrorCode::kInvalidConfig, "cannot read {}: {}", request.table.path, conflict);
   if (reads_lake_alone(request)) return plan_lake_alone(parts);
   STROM_TRY(await_readable_refill(parts));
+  STROM_TRY(check_needs_no_kept_partition(parts));
   STROM_TRY(check_time_is_outside_refills(parts));
   auto plan = STROM_TRY(reads_records(request) ? plan_log_range(parts) : plan_rows_as_of(parts));
   // Its buckets may have been listed more than once.

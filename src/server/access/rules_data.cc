@@ -74,6 +74,7 @@ Task<rpc::Response> guard_fetch(GuardedCall call) {
   const uint64_t generation = call.access().generation();
   auto request = STROM_CO_TRY(rpc::FetchLogRequest::decode(call.body));
   STROM_CO_TRY(refuse_follower(call, request));
+  if (request.reads_kept) STROM_CO_TRY(call.require(auth::Resource::cluster(), auth::Operation::kAll));
   rpc::FetchLogResponse refused;
   std::erase_if(request.tables, [&](const rpc::FetchLogRequest::Table& table) {
     const Status allowed = call.require(table.table);

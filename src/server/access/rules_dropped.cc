@@ -138,6 +138,7 @@ Task<rpc::Response> guard_refill(GuardedCall call) {
   const auto request = STROM_CO_TRY(rpc::parse_message<proto::RefillRequest>(call.body));
   const model::TablePath path = table_path(request.table_path());
   STROM_CO_TRY(call.require(Resource::table(path), auth::Operation::kDescribe));
+  if (request.is_rebuild()) STROM_CO_TRY(call.require(Resource::cluster(), auth::Operation::kAll));
   const auto find = [request](Home& home) { return rights_for_refill(home, request); };
   STROM_CO_TRY(require_all(call, path, STROM_CO_TRY(co_await call.services.home(find))));
   co_return co_await call.pass();

@@ -110,6 +110,7 @@ Result<std::string> TableRebase::registration(std::string_view text) const {
                       path_);
   }
   table.refill.held_since.reset();
+  table.refill.held_ttl.reset();
   table.refill.held_snapshot.reset();
   if (table.properties.contains(model::kKafkaTopicKey) && target_.path.table != path_.table)
     table.properties.set(model::kKafkaTopicKey, target_.path.table);

@@ -132,7 +132,13 @@ Status Merge::apply_index(const Nodes& index) {
 bool Merge::claim_name(Subject subject, const std::string& node) {
   const auto holder = names_.find(node);
   if (holder != names_.end() && holder->second.id > subject.id) return false;
-  if (holder != names_.end() && holder->second.id < subject.id) erase_subtree(nodes_, node);
+  if (holder != names_.end() && holder->second.id < subject.id) {
+    erase_subtree(nodes_, node);
+    // A successor's partitions can be older than those of the table that it has replaced.
+    const std::string below = node + "/";
+    for (auto at = names_.lower_bound(below); at != names_.end() && at->first.starts_with(below);)
+      at = names_.erase(at);
+  }
   names_[node] = subject;
   return true;
 }

@@ -77,7 +77,7 @@ Task<Result<proto::AlterTableResponse>> alter(Services& services, std::string cl
     STROM_CO_TRY(co_await check_ingest_worker(services, request.strom_worker()));
   proto::AlterTableResponse response;
   if (event.set.empty() && event.reset.empty() && event.columns.empty() && !event.rescale) co_return response;
-  if (may_expire_partitions(event)) {
+  if (may_expire_partitions(event) || event.enforces_ttl) {
     const auto mode = request.strom_keep() ? DropRequest::Mode::kKeep : DropRequest::Mode::kUnspecified;
     const auto work = [event, mode, client](Home& home) { return alter_and_keep(home, event, mode, client); };
     const Replacements::Removed removed = STROM_CO_TRY(co_await services.home(work));

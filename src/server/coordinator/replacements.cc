@@ -5,6 +5,7 @@
 
 #include "coordinator/auto_partition.h"
 #include "coordinator/dropped/plan.h"
+#include "coordinator/registrations.h"
 #include "coordinator/replace/plan.h"
 #include "coordinator/replace/refill.h"
 #include "coordinator/replace/switch.h"
@@ -29,10 +30,16 @@ void add_kept_partition(const coordinator::PartitionState& partition, proto::PbR
   kept.set_id(partition.registration.partition_id.value);
 }
 
-bool may_have_partition(const coordinator::DroppedState& kept, const coordinator::TableState& table,
-                        const std::string& name) {
-  return kept.entry.has_lake || kept.table.partitions.contains(name) ||
-         kept.table.registration.partition_keys != table.registration.partition_keys;
+// Returns whether the replaced table may have rows of a partition that it does not list.
+bool may_have_other_rows(const coordinator::DroppedState& kept, const coordinator::TableState& table) {
+  return kept.entry.has_lake || kept.table.registration.partition_keys != table.registration.partition_keys;
+}
+
+// An older tablet server follows only the table's TTL. One that is down must not cost the undo.
+Task<Result<bool>> all_hold_retention(metastore::Metastore& store) {
+  const coordinator::Registrations servers = STROM_CO_TRY(co_await coordinator::read_registrations(store));
+  co_return std::ranges::all_of(
+      servers.features, [](const auto& server) { return server.second.lists(model::feature::kRefills); });
 }
 
 }  // namespace
@@ -76,6 +83,8 @@ proto::PbReplacement Replacements::describe(const ReplacementState& replacement)
   if (record.local_bytes >= 0) message.set_local_bytes(record.local_bytes);
   for (const auto& [name, partition] : replacement.partitions) add_kept_partition(partition, message);
   for (const std::string& name : record.added) message.add_added_partitions(name);
+  // As after a TRUNCATE, the kept rows are in the table's own logs.
+  if (record.held_ttl) message.set_swaps_partitions(false);
   if (record.is_refill()) {
     for (const auto& [key, value] : record.scope.partitions.entries) {
       proto::PbKeyValue& entry = *message.add_scope();
@@ -157,7 +166,7 @@ proto::PbReplacement Replacements::describe_removal(const coordinator::TableStat
   message.set_kind(std::string(to_string(kind)));
   message.set_time_ms(home_.now().value);
   for (const std::string& name : names) add_kept_partition(table.partitions.at(name), message);
-  std::string obstacle = coordinator::why_partitions_are_not_kept(table);
+  std::string obstacle = coordinator::why_expired_rows_are_not_kept(table);
   if (drop_keep_time(coordinator_.settings().options) == Millis(0)) obstacle = "strom.drop.keep-time is 0";
   if (!obstacle.empty()) message.set_obstacle(obstacle);
   return message;
@@ -182,28 +191,36 @@ Task<Result<Replacements::Removed>> Replacements::alter(coordinator::AlterTable 
                                                         Submit submit) {
   STROM_CO_TRY(co_await coordinator_.until_leads());
   const coordinator::Event alteration = event;
+  const bool holds_retention = !event.enforces_ttl || !wants_undo(mode) ||
+                               STROM_CO_TRY(co_await all_hold_retention(coordinator_.store()));
   STROM_CO_TRY(co_await coordinator_.await_refill(alteration));
   const coordinator::TableState* table = coordinator_.state().find_table(event.path);
   std::vector<std::string> expiring;
+  bool expires_rows = false;
   if (table != nullptr && wants_undo(mode) && event.mirror == 0 && coordinator_.check(event).ok()) {
     model::Properties next = table->registration.properties;
     for (const auto& [key, value] : event.set) next.set(key, value);
     for (const std::string& key : event.reset) next.erase(key);
     expiring = coordinator::newly_expired_partitions(*table, next, home_.now());
+    expires_rows = coordinator::shortens_log_ttl(*table, next, event.enforces_ttl);
   }
-  if (expiring.empty()) {
+  if (expiring.empty() && !expires_rows) {
     STROM_CO_TRY(co_await submit(std::move(event)));
     co_return Removed();
   }
-  const proto::PbReplacement removal = describe_removal(*table, model::Replacement::Kind::kAlter, expiring);
+  proto::PbReplacement removal = describe_removal(*table, model::Replacement::Kind::kAlter, expiring);
+  if (expires_rows) removal.set_swaps_partitions(false);
+  if (expires_rows && !holds_retention) removal.set_obstacle("a server runs an older release");
   std::set<model::PartitionId> partitions;
   for (const proto::PbKeptPartition& partition : removal.partitions()) partitions.emplace(partition.id());
   DropPreparation preparation = prepare(table->id(), std::move(partitions));
   coordinator::KeepReplaced keep = begin_keeping();
-  co_await (removal.has_obstacle() ? preparation.measure(keep.how) : preparation.run(keep.how));
+  const bool seals = !removal.has_obstacle() && !expiring.empty();
+  co_await (seals ? preparation.run(keep.how) : preparation.measure(keep.how));
+  if (expiring.empty()) keep.how.rows = -1;  // It has measured the whole table.
   if (!removal.has_obstacle()) event.keep = keep;
   const Status altered = co_await submit(std::move(event));
-  if (!altered.ok()) co_await preparation.undo();
+  if (!altered.ok() && seals) co_await preparation.undo();
   STROM_CO_TRY(altered);
   co_return complete_removal(removal, keep);
 }
@@ -229,13 +246,17 @@ Task<Result<Replacements::Listed>> Replacements::list(std::optional<TablePath> p
 }
 
 Task<Result<Replacements::Listed>> Replacements::erase(coordinator::ReleaseReplacements event,
-                                                       std::string client) {
+                                                       std::string client, bool needs_proof) {
   Listed erased;
   std::vector<model::TableId> due;
+  std::vector<model::TableId> spared{event.table};
   if (const coordinator::TableState* table = coordinator_.state().find_table(event.table)) {
     for (const coordinator::DroppedState* kept : coordinator::predecessors_of(coordinator_.state(), *table)) {
-      // The earlier ones are linked to the table only through this one.
-      if (due.empty() && event.partition && !may_have_partition(*kept, *table, *event.partition)) continue;
+      if (event.partition && !kept->table.partitions.contains(*event.partition) &&
+          (needs_proof || !may_have_other_rows(*kept, *table))) {
+        spared.push_back(kept->entry.id);
+        continue;
+      }
       due.push_back(kept->entry.id);
       erased.push_back(describe(*kept));
     }
@@ -245,8 +266,11 @@ Task<Result<Replacements::Listed>> Replacements::erase(coordinator::ReleaseRepla
         coordinator::ChangeDropped{id, coordinator::ChangeDropped::Kind::kDeleteData}, client);
     if (deleted.code() != ErrorCode::kTableNotExist) STROM_CO_TRY(Status(deleted));
   }
-  Listed released = STROM_CO_TRY(co_await release(std::move(event), std::move(client)));
-  std::ranges::move(released, std::back_inserter(erased));
+  for (const model::TableId id : spared) {
+    event.table = id;
+    Listed released = STROM_CO_TRY(co_await release(event, client));
+    std::ranges::move(released, std::back_inserter(erased));
+  }
   co_return erased;
 }
 

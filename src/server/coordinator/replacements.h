@@ -49,8 +49,10 @@ class Replacements {
   async::Task<Result<Listed>> purge(model::TablePath path, std::optional<model::ReplacementId> id,
                                     std::string client);
   // Does the same for an existing table, or only for its kept partitions of one name. It also deletes the
-  // tables that this one has replaced.
-  async::Task<Result<Listed>> erase(coordinator::ReleaseReplacements event, std::string client);
+  // tables that this one has replaced, if they may have that partition, or with `needs_proof` if they list
+  // it.
+  async::Task<Result<Listed>> erase(coordinator::ReleaseReplacements event, std::string client,
+                                    bool needs_proof = false);
 
   // Returns the document of the cut, which a reader of the table's lake needs during an undo.
   async::Task<Result<std::string>> cut_of(model::TablePath path, model::ReplacementId id);

@@ -47,6 +47,7 @@ Task<Result<UndropOutcome>> DroppedTables::switch_back(SwitchTable event, NextId
   const auto allow = [] { return Status(); };
   STROM_CO_TRY(co_await submit_switch(event, allow, client));
   if (outcome.may_lack_rows) salvage_.note_origin(event.next, coordinator::Salvage::Origin::kUndrop);
+  // NOLINTNEXTLINE(cppcoreguidelines-avoid-capturing-lambda-coroutines): await_leaders() owns and awaits it.
   const auto roll_back = [&](model::TableBucket lost) -> Task<Error> {
     // A failed undo must not prolong the keeping.
     const SwitchTable back{

@@ -88,7 +88,8 @@ Task<Result<Replacements::PartitionDrop>> Replacements::drop_partition(coordinat
   }
   if (mode != Mode::kPurge || (!dropped.ok() && dropped.code() != ErrorCode::kPartitionNotExists))
     co_return dropped;
-  const Listed released = STROM_CO_TRY(co_await erase(purge, std::move(client)));
+  // The name of a missing partition may be mistyped.
+  const Listed released = STROM_CO_TRY(co_await erase(purge, std::move(client), !dropped.ok()));
   co_return dropped.ok() || released.empty() ? dropped : PartitionDrop();
 }
 

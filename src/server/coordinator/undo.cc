@@ -24,6 +24,12 @@ const ReplacementState* find_replacement(const coordinator::State& state, Replac
   return found == state.replacements.end() ? nullptr : &found->second;
 }
 
+// An undo keeps what it displaces, even if strom.drop.keep-time has become zero.
+coordinator::KeepReplaced keep_until(coordinator::KeepReplaced keep, model::Timestamp earliest) {
+  keep.how.expires = std::max(keep.how.expires, earliest);
+  return keep;
+}
+
 coordinator::AlterTable undo_event(const model::Replacement& record, const coordinator::Undo& undo) {
   return {.path = record.path, .set = record.old_options, .reset = record.new_options, .undo = undo};
 }
@@ -89,8 +95,9 @@ Task<Result<std::optional<proto::UndoReplacementResponse>>> Replacements::undo_s
   const auto undone =
       std::ranges::find(predecessors, id, [](const auto* one) { return one->entry.replaced->id; });
   if (undone == predecessors.end()) co_return response;
-  const coordinator::SwitchTable event{path, table->id(), (*undone)->entry.id, begin_keeping(),
-                                       id,   accept_loss};
+  const coordinator::SwitchTable event{
+      path, table->id(), (*undone)->entry.id, keep_until(begin_keeping(), (*undone)->entry.deadline()),
+      id,   accept_loss};
   const UndropOutcome outcome = STROM_CO_TRY(
       co_await dropped_.switch_back(event, [this] { return begin_keeping().id; }, std::move(client)));
   response.emplace().set_leaderless_buckets(outcome.leaderless_buckets);
@@ -134,9 +141,11 @@ Task<Result<proto::UndoReplacementResponse>> Replacements::undo(model::TablePath
   }
   const model::TableId table_id = table->id();
   if (undone->record.is_refill() && !undone->record.scope.swaps_partitions)
-    co_return co_await undo_refill(
-        {.table = table_id, .schema = table->schema_id, .keep = begin_keeping(), .undoes = id},
-        std::move(client));
+    co_return co_await undo_refill({.table = table_id,
+                                    .schema = table->schema_id,
+                                    .keep = keep_until(begin_keeping(), undone->record.expires),
+                                    .undoes = id},
+                                   std::move(client));
   const bool is_risky = coordinator::undo_risk(state, *undone).has_value();
   std::set<model::PartitionId> partitions;
   for (const auto& [name, partition] : undone->partitions)
@@ -146,8 +155,7 @@ Task<Result<proto::UndoReplacementResponse>> Replacements::undo(model::TablePath
       return bucket.second.replicas.size() != coordinator::replication_factor_of(*table);
     });
   });
-  coordinator::Undo undo{id, begin_keeping(), accept_loss};
-  undo.keep.how.expires = std::max(undo.keep.how.expires, undone->record.expires);
+  const coordinator::Undo undo{id, keep_until(begin_keeping(), undone->record.expires), accept_loss};
   // A failed undo must not prolong the keeping.
   coordinator::Undo back{.id = undo.keep.id, .accept_loss = accept_loss};
   back.keep.how = {.dropped = undone->record.time, .expires = undone->record.expires};

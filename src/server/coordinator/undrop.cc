@@ -51,6 +51,7 @@ Task<Result<UndropOutcome>> DroppedTables::undrop(TablePath path, std::optional<
   STROM_CO_TRY(coordinator_.check(event));
   STROM_CO_TRY(co_await attach(event, client));
   if (outcome.may_lack_rows) salvage_.note_origin(event.table, coordinator::Salvage::Origin::kUndrop);
+  // NOLINTNEXTLINE(cppcoreguidelines-avoid-capturing-lambda-coroutines): await_leaders() owns and awaits it.
   const auto drop_again = [&](TableBucket lost) -> Task<Error> {
     const model::DroppedTable& entry = outcome.entry;
     const coordinator::KeepDropped keep{

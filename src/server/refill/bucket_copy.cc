@@ -101,6 +101,15 @@ Task<Status> BucketCopy::read_position() {
                        target_.name());
 }
 
+Task<Status> BucketCopy::check_is_unfilled() const {
+  const SourcePosition position = STROM_CO_TRY(co_await target_.stored()).position;
+  if (table_.has_primary_key() ? position < done() : position <= first_) co_return Status();
+  co_return make_error(
+      ErrorCode::kLogOffsetOutOfRange,
+      "bucket {} has rows of a replacement that a restore has forgotten; repeat the statement",
+      target_.name());
+}
+
 Task<Result<Offset>> BucketCopy::move_to(SourcePosition position) {
   Offset end;
   if (table_.has_primary_key()) {

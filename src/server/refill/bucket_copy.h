@@ -20,6 +20,9 @@ class BucketCopy {
   // `count` is that of the table's refill. `progress` rises with each batch. The references outlive it.
   BucketCopy(const BucketLink& target, const model::TableInfo& table, int64_t count, int64_t& progress);
 
+  // kLogOffsetOutOfRange if the bucket has rows of this refill or a later one. A restore can leave such a log
+  // to a table whose count of refills is older.
+  async::Task<Status> check_is_unfilled() const;
   // Writes a batch without rows, after which no earlier attempt or refill can write. Returns the log's end.
   async::Task<Result<model::Offset>> claim();
 

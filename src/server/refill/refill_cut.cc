@@ -138,15 +138,15 @@ Task<Status> RefillJob::cut_bucket(TableBucket name, const model::LakeOffsets& t
   if (range.refills() < decided_.count)
     co_return make_error(ErrorCode::kLeaderNotAvailable, "the leader of bucket {} has outdated metadata",
                          name);
+  BucketCopy copy(bucket, info_, decided_.count, progress_);
+  STROM_CO_TRY(co_await copy.check_is_unfilled());
   // A put that the leader had admitted before is ahead of the claim. A log gets no empty batch without need.
   if (info_.has_primary_key() || decided_.cancels)
-    range.set_high_watermark(
-        STROM_CO_TRY(co_await BucketCopy(bucket, info_, decided_.count, progress_).claim()).value);
+    range.set_high_watermark(STROM_CO_TRY(co_await copy.claim()).value);
   const model::RefillCut::Bucket cut{Offset(range.start_offset()), Offset(range.high_watermark()),
                                      tiered_end(tiered, name)};
   Offset needed = info_.has_primary_key() ? cut.end - 1 : cut.start;
-  if (cut.tiered && event.lake != Refill::LakeStep::kChanges)
-    needed = info_.has_primary_key() ? std::min(needed, *cut.tiered) : *cut.tiered;
+  if (cut.tiered) needed = info_.has_primary_key() ? std::min(needed, *cut.tiered) : *cut.tiered;
   needed = std::max(needed, cut.start);
   if (needed < cut.end) {
     const auto time = co_await time_at(name, needed);

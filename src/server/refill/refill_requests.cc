@@ -30,6 +30,8 @@ Task<Result<RefillResponse>> refill_at_home(Home& home, RefillRequest request, s
   const auto refills = home.refills;
   if (refills == nullptr) co_return why_no_coordinator(home.metastore);
   if (const auto rebuilds = home.rebuilds; request.is_switch() && request.is_rebuild()) {
+    if (request.action() != RefillRequest::DECIDE)
+      co_return make_error(ErrorCode::kInvalidTable, "a rebuild takes only the action DECIDE");
     co_return co_await rebuilds->advance(table_path(request.table_path()), model::TableId(request.table_id()),
                                          model::ReplacementId(request.id()), std::move(client));
   }

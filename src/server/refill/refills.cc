@@ -90,6 +90,10 @@ std::vector<coordinator::Event> Refills::due_events(bool& has_work) {
         due.emplace_back(coordinator::DropTable{
             .path = path, .ignore_if_missing = true, .id = table.id(), .is_successor = true});
     }
+    // Records may have ended while the table was dropped, or in a restore. No record has the ID 0.
+    if ((refill.held_since || refill.held_ttl || refill.held_snapshot) &&
+        coordinator::with_holds(state_, table.id(), refill) != refill)
+      due.emplace_back(coordinator::ReleaseReplacements{table.id(), model::ReplacementId(0)});
     if (refill.count == 0) continue;
     ensure_job(table);
     const bool holds_up_others = refill.copies() || refill.is_restoring_lake();
@@ -97,10 +101,6 @@ std::vector<coordinator::Event> Refills::due_events(bool& has_work) {
     if (holds_up_others && !refill.is_abandoned &&
         has_lapsed(lease_of(path, refill.id), kRefillAbandonedAfter))
       due.emplace_back(AdvanceRefill{table.id(), refill.id, AdvanceRefill::Kind::kAbandon});
-    // Records may have ended while the table was dropped, or in a restore. No record has the ID 0.
-    if ((refill.held_since || refill.held_snapshot) &&
-        coordinator::with_holds(state_, table.id(), refill) != refill)
-      due.emplace_back(coordinator::ReleaseReplacements{table.id(), model::ReplacementId(0)});
   }
   return due;
 }

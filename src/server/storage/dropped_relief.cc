@@ -5,6 +5,7 @@
 
 #include "base/logging.h"
 #include "model/local_paths.h"
+#include "model/replacement.h"
 #include "rpc/proto/dropped.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
@@ -48,22 +49,6 @@ Task<void> await_removal(async::Runtime& runtime, async::TaskScope& scope, std::
   }
 }
 
-Task<Status> purge_early(async::Runtime& runtime, async::TaskScope& scope, rpc::Channel& coordinator,
-                         const log::LogDirectory& directory, proto::PbReplacement kept) {
-  proto::PurgeReplacementsRequest request;
-  *request.mutable_table_path() = kept.table_path();
-  request.set_id(kept.id());
-  const auto purged = STROM_CO_TRY(co_await rpc::call<rpc::ApiKey::kPurgeReplacements>(
-      coordinator, std::move(request), scope.deadline_after(kEarlyExpiryTimeout)));
-  if (purged.replacements().empty()) co_return Status();
-  log_warn("server", "deleting kept {} under disk pressure table={} replacement={} data={}",
-           kept.partitions().empty() ? "rows" : "partitions", table_path(kept.table_path()), kept.id(),
-           directory.path());
-  for (std::string& path : kept_directories(directory, kept))
-    co_await await_removal(runtime, scope, std::move(path));
-  co_return Status();
-}
-
 // Blocks. What cannot be read counts as empty.
 uint64_t bytes_below(async::Disk& disk, const std::string& directory) {
   const auto entries = disk.list(directory);
@@ -79,6 +64,42 @@ uint64_t bytes_below(async::Disk& disk, const std::string& directory) {
     }
   }
   return bytes;
+}
+
+Task<bool> expire_now(TabletShard& shard, model::Timestamp now) {
+  co_await shard.replicas.expire_segments(now, false);
+  co_return true;
+}
+
+// The replaced rows of a log would stay until the next retention check, and other records would go meanwhile.
+Task<void> await_expiry(const Services& services, async::TaskScope& scope, std::string path) {
+  const auto measure = [&] { return bytes_below(services.runtime().disk(), path); };
+  const async::Instant limit = scope.loop().now() + kEarlyExpiryTimeout;
+  const uint64_t before = co_await async::run_on(services.runtime().pool(), scope.loop(), measure);
+  while (!scope.stopping() && scope.loop().now() < limit) {
+    const auto expire = [now = services.now()](TabletShard& tablet) { return expire_now(tablet, now); };
+    for (size_t shard = 0; shard < services.tablet_shards(); ++shard)
+      co_await services.tablet(shard, expire, false);
+    co_await async::sleep_for(scope.loop(), kEarlyExpiryPause, &scope.stop_source());
+    if (co_await async::run_on(services.runtime().pool(), scope.loop(), measure) < before) break;
+  }
+}
+
+Task<Status> purge_early(const Services& services, async::TaskScope& scope, rpc::Channel& coordinator,
+                         const log::LogDirectory& directory, proto::PbReplacement kept) {
+  proto::PurgeReplacementsRequest request;
+  *request.mutable_table_path() = kept.table_path();
+  request.set_id(kept.id());
+  const auto purged = STROM_CO_TRY(co_await rpc::call<rpc::ApiKey::kPurgeReplacements>(
+      coordinator, std::move(request), scope.deadline_after(kEarlyExpiryTimeout)));
+  if (purged.replacements().empty()) co_return Status();
+  log_warn("server", "deleting kept {} under disk pressure table={} replacement={} data={}",
+           kept.partitions().empty() ? "rows" : "partitions", table_path(kept.table_path()), kept.id(),
+           directory.path());
+  for (std::string& path : kept_directories(directory, kept))
+    co_await await_removal(services.runtime(), scope, std::move(path));
+  if (kept.partitions().empty()) co_await await_expiry(services, scope, table_directory(directory, kept));
+  co_return Status();
 }
 
 }  // namespace
@@ -146,7 +167,9 @@ Task<Status> DroppedRelief::expire_one(Home& home, const log::LogDirectory* dire
     if (is_in_log && replacement.has_local_bytes()) paths.push_back(table_directory(*directory, replacement));
     current.insert(paths.begin(), paths.end());
     uint64_t size = co_await measure(directory, paths);
-    if (is_in_log) size = std::min(size, static_cast<uint64_t>(replacement.local_bytes()));
+    // More rows exceed a shortened TTL all the time.
+    if (is_in_log && replacement.kind() != to_string(model::Replacement::Kind::kAlter))
+      size = std::min(size, static_cast<uint64_t>(replacement.local_bytes()));
     total += replacements[&replacement] = size;
   }
   std::erase_if(states_[directory].bytes, [&](const auto& known) { return !current.contains(known.first); });
@@ -174,7 +197,7 @@ Task<Status> DroppedRelief::expire_one(Home& home, const log::LogDirectory* dire
   if (!purged.tables().empty()) co_return Status();
   for (const proto::PbReplacement& oldest : std::views::reverse(kept.replacements())) {
     if (!replacements.contains(&oldest) || !helps(replacements.at(&oldest))) continue;
-    co_return co_await purge_early(services_.runtime(), scope_, coordinator, *directory, oldest);
+    co_return co_await purge_early(services_, scope_, coordinator, *directory, oldest);
   }
   co_return Status();
 }

@@ -4,6 +4,7 @@
 #include <ranges>
 
 #include "async/join.h"
+#include "replica/visible_start.h"
 #include "server/core/fetch_session_pool.h"
 #include "server/tablet/fetch_quota.h"
 #include "server/tablet/fetch_tally.h"
@@ -149,7 +150,8 @@ Task<FetchPartAnswer> read_part(TabletShard& shard, const FetchPart& part, size_
   }
   if (done.next < (*replica)->log().start_offset() && !part.read_through && !shard.read_through &&
       (*replica)->is_leader() && !(*replica)->table().is_topic() &&
-      done.next >= (*replica)->table().options.topic.start_offset(part.key.bucket)) {
+      done.next >= replica::visible_start(**replica,
+                                          (*replica)->table().options.topic.start_offset(part.key.bucket))) {
     const auto download = co_await clients_download((*replica)->tiers(), done.next, schema);
     if (!download.ok()) co_return failed(std::move(done), download.error());
     if (*download) co_return co_await read_remote_info(**replica, std::move(done), schema);

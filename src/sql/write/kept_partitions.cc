@@ -25,6 +25,11 @@ std::vector<client::Replacement> KeptPartitions::list() const {
 Result<bool> KeptPartitions::has_any_returned() const {
   const auto now = source_.ask(&client::Admin::table, table_.path);
   if (!now.ok()) return write_failure(now.error());
+  if (now->table_id != table_.table_id)
+    return make_error(
+        kQueryFailed,
+        "table {} was replaced during the statement, and may have the rows again; repeat the statement",
+        table_.path);
   if (now->refill.count > refills_.value_or(table_.refill.count) || now->refill.is_filling()) {
     STROM_TRY(scan::await_refill(source_, *now, &model::Refill::is_filling, [] { return Status(); }));
     return true;

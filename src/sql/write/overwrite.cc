@@ -18,13 +18,6 @@ namespace strom::sql {
 
 namespace {
 
-async::Task<Status> drop_permanently(client::Connection& connection, model::TablePath path,
-                                     model::PartitionSpec spec, async::Deadline until) {
-  const client::PartitionDropOptions options{client::IfMissing::kIgnore, true};
-  STROM_CO_TRY(co_await client::drop_partition(connection, std::move(path), std::move(spec), options, until));
-  co_return Status();
-}
-
 using async::Deadline;
 using model::ResolvedPartition;
 
@@ -189,12 +182,13 @@ class Overwrite {
   }
 
   Status purge(const std::vector<client::PartitionInfo>& partitions) {
-    const KeptPartitions kept(source_, table_, true);
+    const KeptPartitions kept(source_, table_, removal_.has_value());
+    client::Admin admin(source_.connection);
     for (const client::PartitionInfo& old : partitions) {
       // The drop waits for tiering, and would still happen after the session's timeout had ended the
       // statement.
       STROM_TRY(run_long_call(context_, [&](Deadline until) {
-        return drop_permanently(source_.connection, table_.path, old.partition.spec(), until);
+        return admin.drop_partition(table_.path, old.partition.spec(), client::IfMissing::kIgnore, until);
       }));
     }
     if (removal_) STROM_TRY(remove_partitions(context_, *removal_));

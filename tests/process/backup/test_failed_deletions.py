@@ -2,7 +2,7 @@
 
 import pytest
 
-from cli import strom, write
+from cli import expire_rows, strom, write
 from diskless_site import DISKLESS
 from harness import poll
 from restoring import COLUMNS, keys, rows
@@ -40,7 +40,7 @@ def test_expired_segments(make_diskless, backup):
     upload(0)
     expired = segments()
     with denying(site, "/log/"):
-        strom(site, "table", "alter", "t", "--set", "table.log.ttl=1ms")
+        expire_rows(site, "t")
         poll(lambda: "expired=1" in site.coordinator.text(), "nothing expires")
         await_issue(site, "deletions_failing", "AccessDenied")
         strom(site, "table", "alter", "t", "--set", "table.log.ttl=1d")

@@ -133,9 +133,9 @@ class Scene:
 
     def release_in_background(self):
         server = self.server
-        strom(server, "table", "alter", "events", "--set", "table.log.ttl=1ms")
         strom(server, "table", "drop", "diskless", "--purge")
         with server.client() as client:
+            ddl.alter_table(client, "fluss.events", {"table.log.ttl": "1ms"})  # Fluss's protocol keeps nothing.
             client.call(DELETE_PRODUCER_OFFSETS, wire.text(1, "job"))
             client.call(DROP_LEASE, wire.text(1, "reader"))
 

@@ -237,3 +237,15 @@ def test_a_lake_table_without_a_worker_turns_health_yellow(make_server):
     cli.strom(server, "table", "create", "t", "--column", "k INT", "--set", "table.datalake.enabled=true")
     issue = "no tiering worker is connected for 1 lake table"
     poll(lambda: issue in cli.run(server, "cluster", "health").stdout, "health stays green")
+
+
+@pytest.mark.parametrize("is_registered", [True, False])
+def test_a_replacement_covers_the_rows_that_another_engine_gave_a_primary_key_table(site, is_registered):
+    site.create(True).round([1, 2])
+    site.other("insert", rows=[{"k": 100, "v": "other"}])
+    (site.round if is_registered else site.write)([3])
+    assert "its lake may have rows that its servers lack" in cli.failure(site.server, "table", "rebuild", "t", "--buckets", 2)
+    sql.rows(site.server, "--write", "INSERT OVERWRITE t VALUES (2, 'a'), (4, 'a')")
+    assert site.keys() == site.lake_keys() == [2, 4]
+    cli.strom(site.server, "table", "undo", "t")
+    assert site.keys() == site.lake_keys() == [1, 2, 3, 100]

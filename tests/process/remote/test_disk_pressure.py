@@ -122,6 +122,24 @@ def test_the_oldest_large_dropped_partition_gives_way(make_server):
     assert len(scan(server, "t")) == 1 + 3 * 64
 
 
+@pytest.mark.parametrize("statement", ["TRUNCATE {}", "ALTER TABLE {} SET ('table.log.ttl' = '1ms')"], ids=["truncate", "ttl"])
+def test_only_the_oldest_kept_rows_of_logs_give_way(make_server, statement):
+    server = make_server(OPTIONS | {"server.data-disk.check-interval": "200ms", "log.segment.file-size": "1mb"})
+    give_small_disk(server, 40)
+    server.start()
+    for name, rounds in (("old", 10), ("new", 3)):
+        strom(server, "table", "create", name, *COLUMNS, "--buckets", 1)
+        for number in range(rounds):
+            write(server, "append", name, half_megabyte(number))
+        strom(server, "sql", "--write", statement.format(name))
+    with paused(server.process):
+        (disk_of(server) / "other").write_bytes(bytes(int((0.86 - usage(server)) * 40 * 2**20)))
+    poll(lambda: "writes_rejected=false" in server.text(), "the disk stays locked", LIMIT_S)
+    assert replacements(server, "old") == []
+    strom(server, "table", "undo", "new")
+    assert len(scan(server, "new")) == 3 * 64
+
+
 def test_a_superseded_server_evicts_nothing(make_server, tmp_path):
     """The cluster that took over may release the copies in remote storage."""
     options = storage(tmp_path) | ON_DEMAND | OPTIONS | {"server.data-disk.check-interval": "200ms"}

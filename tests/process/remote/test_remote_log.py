@@ -6,7 +6,7 @@ import shutil
 import pytest
 
 import wire
-from cli import scan, strom, write
+from cli import expire_rows, scan, strom, write
 from harness import find, poll
 from ports import free_port
 from roles import handshake
@@ -305,7 +305,7 @@ def test_local_ttl_rolls_uploads_and_deletes_an_idle_segment(start, remote):
 def test_ttl_expires_remote_segments(start, remote):
     server = start()
     table = tiered_table(server)
-    strom(server, "table", "alter", "t", "--set", "table.log.ttl=1ms")
+    expire_rows(server, "t")
     poll(lambda: not remote_files(remote, "log"), "remote segments remain")
     with server.client() as client:
         assert client.offset(table, wire.EARLIEST) == local_bases(server.data)[0]

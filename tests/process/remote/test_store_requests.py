@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from cli import run, scan, strom, write
+from cli import expire_rows, run, scan, strom, write
 from diskless_site import CONSOLIDATING, DISKLESS, wipe
 from harness import poll
 from restoring import COLUMNS, ON_DEMAND, by_key, rows
@@ -124,7 +124,7 @@ def test_expired_segments_are_deleted_without_a_listing(start):
         append(client, client.new_table("fluss.t", properties=ONE_LOCAL), range(12))
     wait_until_tiered(site.directory / "data")
     assert local_bases(site.directory / "data")[0] > 0
-    strom(site, "table", "alter", "t", "--set", "table.log.ttl=1ms")
+    expire_rows(site, "t")
     poll(lambda: all(key.endswith(".manifest") for key in site.files("log/")), "expired segments are left")
     assert segment_listings(site.calls) == []
 
@@ -229,7 +229,7 @@ def test_buckets_share_marker_reads_and_still_delete_nothing_without_the_marker(
         return [key for key in site.files("log/") if key.endswith(".log")]
 
     site.access("DELETE", marker)
-    strom(site, "table", "alter", "t", "--set", "table.log.ttl=1ms")
+    expire_rows(site, "t")
     site.calls.clear()
     poll(lambda: count(site.calls)["GET", "cluster marker"] >= 2 * buckets, "the marker is not read", 60)
     assert len(segments()) == buckets

@@ -220,6 +220,17 @@ def is_allowed(client, row, request):
     return b"is not authorized" not in received[2]  # in the error of a bucket
 
 
+# This precedes the test that drops the table.
+def test_kept_records_need_all_on_the_cluster(world):
+    def send(user, key, body):
+        with access.log_in(world.port, user) as client:
+            client.call(key, body)
+
+    kept = wire.FETCH_LOG, wire.fetch_body(world.table.id, 0) + number(1011, True)
+    assert access.code_of(send, user_with("READ", "Table"), *kept) == NOT_AUTHORIZED
+    send(user_with("ALL", "Cluster"), *kept)
+
+
 # This precedes the next test, which drops the table.
 def test_source_positions_need_all_on_the_cluster(world):
     def put(user, condition):

@@ -9,6 +9,7 @@ import signal
 import pytest
 
 import cli
+import ddl
 import sql
 from dropping import replacements
 from harness import expect, find, poll
@@ -18,6 +19,7 @@ from replacing import (
     KINDS,
     LAKE,
     Watcher,
+    await_end,
     create,
     generation_of,
     lake_reader,
@@ -113,6 +115,61 @@ def test_time_travel_reads_the_old_rows_and_refuses_a_mixture(server):
     cli.strom(server, "table", "undo", "t")
     ((during,),) = sql.values(server, "SELECT min(__timestamp)::VARCHAR FROM t$changelog WHERE g = 1")
     expect(cli.failure(server, "sql", f"FROM t AT (TIMESTAMP => TIMESTAMPTZ '{during}')"), "were being replaced at that time")
+
+
+@pytest.mark.parametrize("kind", ["partitioned", "partitioned_keyed"])
+@pytest.mark.parametrize("change", ["INSERT OVERWRITE t PARTITION (p = 'a') SELECT k, g FROM t LIMIT 0",
+                                    "ALTER TABLE t DROP PARTITION (p = 'a')"], ids=["overwrite", "drop"])
+def test_time_travel_refuses_to_leave_out_a_kept_partition(server, kind, change):
+    create(server, kind)
+    past = f"t AT (TIMESTAMP => TIMESTAMPTZ '{datetime.datetime.now(datetime.UTC).isoformat()}')"
+    others = [row for row in rows(server) if row[1] != "a"]
+    write(server, change)
+    expect(cli.failure(server, "sql", f"SELECT count(*) FROM {past}"), "partition a of fluss.t has been .* since that time")
+    assert sorted(sql.values(server, f"SELECT k, p, g FROM {past} WHERE p IN ('b', 'c')")) == others
+    assert rows(server, "t AT (TIMESTAMP => now())") == others
+
+
+def test_an_undo_does_without_an_expired_partition_but_not_without_a_dropped_one(server):
+    year = datetime.datetime.now(datetime.UTC).year
+    automatic = {"table.auto-partition.enabled": "true", "table.auto-partition.time-unit": "YEAR"}
+    create(server, "partitioned_keyed", 0, automatic | {"table.auto-partition.num-precreate": 0})
+    write(server, f"INSERT INTO t VALUES (1, '{year}', 0), (2, '{year - 3}', 0); INSERT OVERWRITE t SELECT k, p, 1 FROM t")
+    write(server, f"ALTER TABLE t DROP PARTITION (p = '{year}')")
+    expect(cli.failure(server, "table", "undo", "t", "--id", 1), "has been dropped or overwritten since")
+    cli.strom(server, "table", "undo", "t")
+    with server.client() as client:  # Fluss's protocol keeps nothing.
+        ddl.alter_table(client, "fluss.t", {"table.auto-partition.num-retention": "1"})
+    poll(lambda: str(year - 3) not in cli.strom(server, "partition", "list", "t"), "the partition does not expire")
+    server.kill()
+    cli.strom(server.start(), "table", "undo", "t", "--id", 1)
+    assert rows(server) == [(1, str(year), 0)]
+
+
+@pytest.mark.full
+def test_an_undo_exchanges_many_partitions_in_one_commit(server):
+    """Their nodes exceed the size at which other commits are split."""
+    name = "lpad(range::VARCHAR, 190, '0')"
+    create(server, "partitioned", 0, {"bucket.num": 1})
+    write(server, f"INSERT INTO t SELECT range, {name}, 0 FROM range(400); INSERT OVERWRITE t SELECT k, p, 1 FROM t")
+    client = run_until(server, server.text, "undo done", ("table", "undo", "t"))
+    server.kill()
+    client.kill()
+    client.communicate()
+    await_end(server.start())
+    assert sql.values(server, "SELECT count(*), max(g) FROM t") == [(400, 0)]
+
+
+@pytest.mark.parametrize("statement", ["INSERT OVERWRITE t", f"{replacement('log')} AS"], ids=["overwrite", "switch"])
+def test_an_undo_keeps_the_later_rows_although_the_keep_time_has_become_zero(server, statement):
+    create(server, "log")
+    write(server, f"{statement} VALUES (1, 'a', 1); INSERT INTO t VALUES (2, 'a', 2)")
+    server.stop()
+    server.with_options({"strom.drop.keep-time": "0s"}).start()
+    cli.strom(server, "table", "undo", "t")
+    assert len(rows(server)) == 20
+    cli.strom(server, "table", "undo", "t")
+    assert rows(server) == [(1, "a", 1), (2, "a", 2)]
 
 
 def test_an_overwrite_without_protection_warns_and_leaves_no_file(server, tmp_path, monkeypatch):

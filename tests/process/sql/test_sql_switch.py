@@ -92,6 +92,34 @@ def test_the_purge_of_a_partition_deletes_the_old_table_only_if_that_has_it(serv
     assert dropped(server) == []
 
 
+def test_the_purge_of_a_partition_reaches_what_the_old_table_keeps(server):
+    create(server, "partitioned")
+    write(server, f"ALTER TABLE t DROP PARTITION (p = 'a'); {replacement('partitioned')} AS FROM t")
+    cli.strom(server, "partition", "drop", "t", "p=a", "--purge")
+    cli.strom(server, "table", "undo", "t")
+    assert [one["kind"] for one in replacements(server, "t")] == ["replace"]
+    assert {p for _, p, _ in rows(server)} == {"b", "c"}
+
+
+def test_a_purge_reaches_an_old_table_whose_successor_is_gone(server):
+    create(server, "keyed")
+    write(server, 2 * f"{replacement('keyed')} AS FROM t;")
+    cli.strom(server, "table", "purge", "t", "--id", max(entry["id"] for entry in dropped(server)))
+    assert len(dropped(server)) == 1
+    write(server, "DELETE FROM t WHERE k = 7 PURGE")
+    assert dropped(server) == []
+
+
+def test_an_overwrite_without_protection_spares_the_old_table(server):
+    create(server, "partitioned_keyed")
+    old = rows(server)
+    write(server, """CREATE OR REPLACE TABLE t (k INT, p STRING, n BIGINT, PRIMARY KEY (k, p)) PARTITIONED BY (p)
+                     WITH ('auto-increment.fields' = 'n'); INSERT INTO t (k, p) VALUES (1, 'a')""")
+    expect(notice_of(server, "INSERT OVERWRITE t PARTITION (p = 'a') (k) VALUES (5)"), "not atomic")
+    cli.strom(server, "table", "undo", "t")
+    assert rows(server) == old
+
+
 @pytest.mark.parametrize("lake_format", [FORMATS[0], pytest.param(FORMATS[1], marks=pytest.mark.full)])
 def test_repeated_replacements_leave_no_lake_table_past_the_deadline(make_server, tmp_path, lake_format):
     server = make_server(lake_options(lake_format, tmp_path / "lake") | {"strom.drop.keep-time": "1s"}).start()

@@ -93,7 +93,7 @@ def refusal(site, table, moment, reason, *arguments):
 
 def expire_log(site, table):
     """Deletes the whole log, of which a lake must have every row."""
-    cli.strom(site, "table", "alter", table, "--set", "table.log.ttl=1ms")
+    cli.expire_rows(site, table)
     changes = ("scan", table, "--changelog", "--no-lake", "--output", "json", "--timeout", "2s")
     poll(lambda: (done := cli.run(site, *changes)).returncode == 0 and not done.stdout, "the log was not deleted")
     cli.strom(site, "table", "alter", table, "--set", "table.log.ttl=7d")

@@ -19,6 +19,7 @@ class NoLake final : public ingest::LakeAccess {
     return std::optional<std::string>();
   }
   Status move_unowned_aside(const model::TableInfo&) override { return {}; }
+  Result<bool> has_foreign_changes(const model::TableInfo&) override { return false; }
   Result<std::unique_ptr<ingest::LakeHistory>> open_history(const model::TableInfo&, const model::LakeRecord&,
                                                             int64_t) override {
     return Error{ErrorCode::kLakeStorageNotConfigured, "the simulation has no lake"};

@@ -67,12 +67,24 @@ def await_end(target):
 
 
 @contextlib.contextmanager
-def lake_reader(lake_format, warehouse, may_fail=False):
-    """With `may_fail`, a read returns None if the engine reports an error."""
+def lake_reader(lake_format, warehouse, may_fail=False, s3=None):
+    """With `may_fail`, a read returns None if the engine reports an error. `s3` has the server's options for the store."""
+    location = table_location(lake_format, warehouse, "t")
     with paimon_readers.Reader("pypaimon") if lake_format == "paimon" else iceberg_readers.Reader("pyiceberg") as reader:
+        def fetch():
+            if s3 is None:
+                return reader.read(location)
+            values = [s3["s3.endpoint"], "us-east-1", s3["s3.access-key"], s3["s3.secret-key"]]
+            if lake_format == "paimon":
+                keys = ["fs.s3.endpoint", "fs.s3.region", "fs.s3.accessKeyId", "fs.s3.accessKeySecret"]
+                options = dict(zip(keys, values, strict=True)) | {"fs.s3.path.style.access": "true"}
+                return reader.ask("read", location, filter=None, options=options)
+            keys = ["s3.endpoint", "s3.region", "s3.access-key-id", "s3.secret-access-key"]
+            return reader.ask(metadata=location, properties=dict(zip(keys, values, strict=True)))
+
         def read():
             with contextlib.suppress(*([Exception] if may_fail else [])):
-                return sorted((row["k"], row["p"], row["g"]) for row in reader.read(table_location(lake_format, warehouse, "t")))
+                return sorted((row["k"], row["p"], row["g"]) for row in fetch())
             return None
 
         yield read

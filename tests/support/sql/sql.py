@@ -14,7 +14,7 @@ CLIENTS = ROOT / "tests/support/sql/sql_clients"
 NOTICES = re.compile("|".join([
     r"^warning: the rows of \S+ expire after 7 d; .*\n",
     r"^warning: dropped tables? .* can undo this for .*\n",
-    r"^warning: table \S+: (dropped partition|replaced|removed) .* can undo this for .*\n",
+    r"^warning: table \S+: (dropped partition|replaced|removed|shortened) .* can undo this for .*\n",
     r"^warning: deleted the kept (partitions|rows) of .* can no longer be undone\n",
     r"^warning: the lake keeps the tiered rows of .* until `strom table purge`\n",
     r"^warning: database \S+ was undropped too\n",

@@ -4,7 +4,6 @@ import datetime
 import decimal
 import json
 import math
-import pathlib
 import sys
 import traceback
 
@@ -60,9 +59,10 @@ def predicate(table, builder, column, operator, value):
     return compare(column, literal(sql, value))
 
 
-def read(location, row_filter):
-    catalog = CatalogFactory.create({"warehouse": str(location.parent.parent)})
-    table = catalog.get_table(f"{location.parent.stem}.{location.name}")
+def read(location, row_filter, options):
+    warehouse, database, name = location.rsplit("/", 2)
+    catalog = CatalogFactory.create({"warehouse": warehouse, **options})
+    table = catalog.get_table(f"{database.removesuffix('.db')}.{name}")
     builder = table.new_read_builder()
     if row_filter:
         builder = builder.with_filter(predicate(table, builder.new_predicate_builder(), *row_filter))
@@ -79,8 +79,9 @@ def parquet_fields(path):
 for line in sys.stdin:
     request = json.loads(line)
     try:
-        path = pathlib.Path(request["location"])
-        response = {"result": parquet_fields(path) if request["op"] == "parquet_fields" else read(path, request["filter"])}
+        path, options = request["location"], request.get("options", {})
+        is_read = request["op"] != "parquet_fields"
+        response = {"result": read(path, request["filter"], options) if is_read else parquet_fields(path)}
     except Exception:
         response = {"error": traceback.format_exc()}
     print(json.dumps(response), flush=True)
