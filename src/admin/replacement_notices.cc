@@ -51,6 +51,8 @@ std::string replacement_summary(const client::Replacement& replacement) {
       parts.back() += fmt::format(" to {}, which {} {} exceeded", format_duration(overdue->ttl),
                                   overdue->rows, overdue->rows == 1 ? "row has" : "rows have");
   }
+  if (replacement.shortens_ttl && replacement.undoes)
+    parts.emplace_back("changed the TTL back, which readers follow at once");
   return parts.empty() ? "changed the retention" : fmt::to_string(fmt::join(parts, ", and "));
 }
 

@@ -72,15 +72,22 @@ Status check_needs_no_kept_partition(const ScanParts& parts) {
   if (!listed.ok()) return {};
   const Selection selection(request);
   const auto is_wanted = [&](const std::string& name) { return selection.wants_partition(name); };
+  bool follows_undo = false;
   for (const client::Replacement& kept : *listed) {
     if (kept.time.value <= *request.as_of_ms) continue;
     const auto name = std::ranges::find_if(kept.removed_partitions, is_wanted);
-    if (name == kept.removed_partitions.end()) continue;
+    if (name == kept.removed_partitions.end()) {
+      follows_undo =
+          follows_undo ||
+          (kept.undoes && (kept.is_refill() || std::ranges::any_of(kept.added_partitions, is_wanted)));
+      continue;
+    }
     if (kept.is_refill() || (!request.table.options.lake_enabled && kept.rows != 0)) {
-      return make_error(ErrorCode::kInvalidTimestamp,
-                        "partition {1} of {0} has been {2} since that time; exclude it with a condition, or "
-                        "see `strom table undo {0} --list`",
-                        request.table.path, *name, kept.is_refill() ? "overwritten" : "dropped");
+      return make_error(
+          ErrorCode::kInvalidTimestamp,
+          "partition {1} of {0} has been {2} since that time; {3}see `strom table undo {0} --list`",
+          request.table.path, *name, kept.is_refill() ? "overwritten" : "dropped",
+          request.table.options.lake_enabled ? "" : "exclude it with a condition, or ");
     }
     // A drop leaves the lake alone, and tiers a primary-key partition first.
     if (kept.rows != 0 && !request.table.has_primary_key())
@@ -89,6 +96,11 @@ Status check_needs_no_kept_partition(const ScanParts& parts) {
                       "rows that were not tiered",
                       *name, request.table.path));
   }
+  if (follows_undo)
+    warn(
+        fmt::format("an undo has brought back partitions of {} since that time, and the result has them as "
+                    "if they had never been removed",
+                    request.table.path));
   const model::Refill& refill = request.table.refill;
   const model::Timestamp time(*request.as_of_ms);
   const auto made =
@@ -96,9 +108,10 @@ Status check_needs_no_kept_partition(const ScanParts& parts) {
   const auto kept =
       std::ranges::count_if(*listed, [&](const auto& one) { return one.is_refill() && one.time > time; });
   if (time < refill.swapped && (kept < made || std::cmp_equal(made, model::kMaxRefillPeriods)))
-    warn(fmt::format(
-        "partitions of {} have been overwritten since that time, and no result has their earlier rows",
-        request.table.path));
+    warn(
+        fmt::format("partitions of {} have been overwritten since that time, so the result may not have the "
+                    "rows that they had then",
+                    request.table.path));
   return {};
 }
 

@@ -128,6 +128,9 @@ def test_time_travel_refuses_to_leave_out_a_kept_partition(server, kind, change)
     expect(cli.failure(server, "sql", f"SELECT count(*) FROM {past}"), "partition a of fluss.t has been .* since that time")
     assert sorted(sql.values(server, f"SELECT k, p, g FROM {past} WHERE p IN ('b', 'c')")) == others
     assert rows(server, "t AT (TIMESTAMP => now())") == others
+    between = f"SELECT count(*) FROM t AT (TIMESTAMP => TIMESTAMPTZ '{datetime.datetime.now(datetime.UTC).isoformat()}')"
+    cli.strom(server, "table", "undo", "t")
+    expect(notice_of(server, between), "as if they had never been removed")
 
 
 def test_an_undo_does_without_an_expired_partition_but_not_without_a_dropped_one(server):
