@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "kv/indexes.h"
+#include "replica/visible_start.h"
 #include "rpc/yield.h"
 
 namespace strom::server {
@@ -150,8 +151,13 @@ ReplicaSample sample_replica(replica::Replica& replica, model::Timestamp now) {
                        .has_transactions = log.transactions().is_used()};
   const model::Offset start =
       std::min(sample.remote.remote_start.value_or(sample.local_start), sample.local_start);
+  // Readers skip truncated rows, and expired ones that are kept for an undo.
+  const model::Offset truncated = replica.table().options.topic.start_offset(sample.bucket.bucket);
+  const model::Offset first =
+      sample.is_topic ? start
+                      : std::max(start, std::min(visible_start(replica, truncated), sample.high_watermark));
   if (start == model::Offset(0) || !sample.remote.enabled || replica.tiers().last_remote() != nullptr)
-    sample.log_start = start;
+    sample.log_start = first;
   // Like markers, the holes of a mirror take offsets.
   sample.has_transactions = sample.has_transactions || replica.mirror().has_holes(start);
   if (const auto lag = sample.leader ? replica.lake().last_lag(now) : std::nullopt) {
@@ -165,10 +171,6 @@ ReplicaSample sample_replica(replica::Replica& replica, model::Timestamp now) {
     if (store->indexes() != nullptr) sample_indexes(*store->indexes(), sample);
   } else if (!replica.table().has_primary_key() && !replica.is_historical() && sample.log_start &&
              !sample.has_transactions) {
-    // A segment with truncated rows stays for as long as its later rows do.
-    const model::Offset first =
-        sample.is_topic ? start
-                        : std::max(start, replica.table().options.topic.start_offset(sample.bucket.bucket));
     sample.rows = std::max<int64_t>(sample.high_watermark - first - sample.remote.removed_records, 0);
   }
   return sample;

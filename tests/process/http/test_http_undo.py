@@ -171,3 +171,10 @@ def test_a_cursor_that_has_omitted_buckets_replays_none_after_a_drop(api, admin)
     for _ in range(3):
         page = api.get("tables/fluss/wide/rows", cursor=page["cursor"])
         assert (page["rows"], page["at_end"]) == ([], True)
+
+
+def test_the_rows_route_skips_the_kept_rows_of_a_log(api, admin):
+    admin.fill("skipped", OLD, "--buckets", 1)
+    admin.strom("sql", "--write", "INSERT OVERWRITE skipped VALUES (7, 'a')")
+    page = api.get("tables/fluss/skipped/rows")
+    assert ([row["values"] for row in page["rows"]], page["missing"]) == ([["7", "a"]], [])
