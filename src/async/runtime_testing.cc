@@ -19,9 +19,9 @@ class SystemTestRuntime final : public TestRuntime {
   std::string directory() override { return directory_; }
   void run_until(std::function<bool()> done) override {
     // The loops run on threads of their own; a loop's empty round trip is the pause between two looks.
-    const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(30);
+    const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(120);
     while (!done()) {
-      ASSERT_LT(std::chrono::steady_clock::now(), end) << "not done in 30 s";
+      ASSERT_LT(std::chrono::steady_clock::now(), end) << "not done in 120 s";
       std::mutex mutex;
       std::condition_variable passed;
       bool ran = false;

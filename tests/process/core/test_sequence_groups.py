@@ -87,7 +87,7 @@ def test_sql_warns_of_values_without_a_sequence_and_an_update_undoes_a_newer_wri
     assert sql.values(server, "--write", """CREATE TEMP TABLE old AS FROM t; UPDATE t SET b = 0, b_at = 99;
         UPDATE t SET b = old.b, b_at = old.b_at FROM old WHERE t.id = old.id;
         SELECT b, b_at FROM t ORDER BY id""")[-2:] == [(None, None), (2, 5)]
-    cli.strom(server, "sql", "--write", re.search("`(DROP TABLE [^`]*)`", done.stderr)[1])
+    cli.strom(server, *re.search("`strom (table undo [^`]*)`", done.stderr)[1].split())
     assert sql.values(server, "SELECT b FROM t ORDER BY id") == [(1,), (2,)]
     taken = cli.failure(server, "table", "undrop", "t")
     cli.strom(server, "table", "drop", "t")

@@ -89,10 +89,10 @@ def test_a_log_without_a_bucket_key_uses_all_new_buckets_and_keeps_its_order_in_
     cli.write(site, "append", "logs.plain", [{"id": i} for i in range(800)])
     cli.write(site, "append", "logs.keyed", [{"id": i, "part": i % 100} for i in range(800)])
     [advice] = re.findall("`strom (.*?)`", cli.failure(site, "table", "alter", "logs.plain", "--buckets", "8"))
-    cli.strom(site, *advice.replace("NAME", "spread").split(), "--tables", "logs.keyed")
-    finish(site, "spread")
     for table in ("plain", "keyed"):
-        rows = by_id(site, f"spread.{table}", "--metadata")
+        cli.strom(site, *advice.replace("plain", table).split())
+    for table in ("plain", "keyed"):
+        rows = by_id(site, f"logs.{table}", "--metadata")
         assert [row["id"] for row in rows] == list(range(800))
         for bucket in range(8):
             offsets = [row["__offset"] for row in rows if row["__bucket"] == bucket]

@@ -160,8 +160,13 @@ def test_overdue_rows_stay_until_the_ttl_is_set_again(old, tables):
     for name in ("shop.arrow", "shop.indexed"):
         assert_held(old, [tables[name]])
         strom(old, "table", "alter", name, "--set", "table.log.ttl=36500d")
-        poll(lambda name=name: not find(old.directory, f"remote/log/{name.replace('.', '/')}-*/0/*/*.log"), "segments stay")
         poll(lambda name=name: scan(old, name) == [], "the overdue rows do not expire")
+        strom(old, "table", "undo", name)
+        assert_held(old, [tables[name]])
+        strom(old, "table", "undo", name)
+        strom(old, "table", "purge", name)
+        poll(lambda name=name: not find(old.directory, f"remote/log/{name.replace('.', '/')}-*/0/*/*.log"), "segments stay")
+        assert scan(old, name) == []
     assert_held(old, [tables["shop.compacted"], tables["shop.orders"], tables["shop.stock"]])
 
 

@@ -6,6 +6,7 @@ import static strom.compat.Keyed.put;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeSet;
+import java.util.stream.IntStream;
 import org.apache.fluss.client.table.Table;
 import org.apache.fluss.client.table.scanner.Scan;
 import org.apache.fluss.client.table.scanner.batch.BatchScanner;
@@ -122,6 +123,11 @@ final class KvScans implements Suite {
                 Schema.newBuilder().column("id", DataTypes.INT()).column("day", DataTypes.STRING()).primaryKey("id", "day").build();
         Table table = c.table("t", Rows.log(schema, 2).partitionedBy("day").build());
         Keyed.write(table, put(1, "mon"), put(2, "mon"), put(1, "tue"));
+        // A new partition's other bucket may still be opening. Lookups wait for that, and scans do not.
+        for (String day : List.of("mon", "tue")) {
+            Keyed.find(table.newLookup().createLookuper(), schema.getRowType(),
+                    IntStream.range(0, 16).mapToObj(id -> Rows.row(id, day)).toList());
+        }
         scan(c, "all", table.newScan(), table, 0, schema.getRowType());
         c.attempt("limit over all", () -> Rows.readBatches(table.newScan().limit(2).createBatchScanner(), schema.getRowType()).size());
     }
